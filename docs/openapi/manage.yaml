@@ -251,6 +251,37 @@ components:
         - range
         - mapping
         - rules
+    ExposurePage:
+      type: object
+      properties:
+        exposures:
+          type: array
+          items:
+            $ref: "#/components/schemas/Exposure"
+        cursor:
+          type:
+            - string
+            - "null"
+      required:
+        - exposures
+        - cursor
+    Exposure:
+      type: object
+      properties:
+        reader:
+          type: string
+        paths:
+          type: object
+          additionalProperties:
+            type: array
+            items:
+              type: string
+        confirmed:
+          type: boolean
+      required:
+        - reader
+        - paths
+        - confirmed
     HostPage:
       type: object
       properties:
@@ -1660,6 +1691,8 @@ components:
             - range
             - network
             - profile
+            - tenant
+            - exposure
         path:
           type: string
         before: {}
@@ -1705,6 +1738,14 @@ components:
           type:
             - string
             - "null"
+        tenant:
+          type: string
+        exposed:
+          type: object
+          additionalProperties:
+            type: array
+            items:
+              type: string
         bootFiles:
           type: array
           items:
@@ -10015,6 +10056,403 @@ paths:
                 type: string
             ETag:
               description: The value to send in If-Match or If-None-Match in a later request. Not every response has an ETag
+              schema:
+                type: string
+            X-Metad-Warning:
+              description: A JSON list of warnings. It is present if the write succeeded but is probably a mistake
+              schema:
+                type: string
+            X-Metad-Warning-Details:
+              description: "A JSON list with one item for each warning: its ProblemDetails, or null if it has none"
+              schema:
+                type: string
+            Idempotency-Replayed:
+              description: '"true" if an earlier request with the same Idempotency-Key already applied the write'
+              schema:
+                type: string
+            X-Metad-Changed:
+              description: '"false" if the write has changed nothing, and so has created no version'
+              schema:
+                type: string
+            X-Metad-Undo:
+              description: '"none" if the write cannot be undone'
+              schema:
+                type: string
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Confirmation"
+            application/yaml:
+              schema:
+                $ref: "#/components/schemas/Confirmation"
+            text/plain; charset=utf-8:
+              schema:
+                type: string
+        default:
+          description: The request failed. The body describes the error
+          headers:
+            X-Metad-RequestID:
+              description: The ID of the request in the audit, error and debug logs
+              schema:
+                type: string
+            X-Metad-Version:
+              description: The version of the state that the request read or created, if any
+              schema:
+                type: string
+            Retry-After:
+              description: Seconds after which a retry may succeed
+              schema:
+                type: string
+            WWW-Authenticate:
+              description: The required authentication scheme. It is sent with status 401
+              schema:
+                type: string
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Problem"
+            application/yaml:
+              schema:
+                $ref: "#/components/schemas/Problem"
+            text/plain; charset=utf-8:
+              schema:
+                type: string
+  /v1/exposures:
+    get:
+      operationId: listExposures
+      tags:
+        - exposures
+      summary: List the hosts, addresses and ranges that may see data of other tenants
+      security:
+        - {}
+        - token:
+            - read
+        - token:
+            - rules
+      parameters:
+        - name: Accept
+          in: header
+          description: The format of the response. Without this header, the response is plain text
+          schema:
+            type: string
+            default: application/json
+        - name: X-Metad-Version
+          in: header
+          description: The minimum version that the response must have, like the query parameter min_version
+          schema:
+            type: string
+        - schema:
+            type: string
+            description: List only the exposure of this host, address or range
+          required: false
+          description: List only the exposure of this host, address or range
+          name: reader
+          in: query
+        - schema:
+            type: integer
+            minimum: 1
+            maximum: 999999999
+          required: false
+          name: limit
+          in: query
+        - schema:
+            type: string
+          required: false
+          name: cursor
+          in: query
+        - schema:
+            type: string
+            description: Format JSON with line breaks; "false" turns it off
+          required: false
+          description: Format JSON with line breaks; "false" turns it off
+          name: pretty
+          in: query
+        - schema:
+            type: string
+            enum:
+              - local
+              - linearizable
+          required: false
+          name: consistency
+          in: query
+        - schema:
+            type: integer
+            minimum: 0
+            maximum: 9007199254740991
+          required: false
+          name: min_version
+          in: query
+        - schema:
+            type: string
+            pattern: ^(?:\d+(?:\.\d+)?)?$
+          required: false
+          name: max_lag
+          in: query
+      responses:
+        "200":
+          description: A page of exposures
+          headers:
+            X-Metad-RequestID:
+              description: The ID of the request in the audit, error and debug logs
+              schema:
+                type: string
+            X-Metad-Version:
+              description: The version of the state that the request read or created, if any
+              schema:
+                type: string
+            ETag:
+              description: The value to send in If-Match or If-None-Match in a later request. Not every response has an ETag
+              schema:
+                type: string
+            X-Metad-Stale:
+              description: '"true" if the request has consistency=local and the node is stale. Send X-Metad-Stale: refuse to get 503 instead'
+              schema:
+                type: string
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/ExposurePage"
+            application/yaml:
+              schema:
+                $ref: "#/components/schemas/ExposurePage"
+        default:
+          description: The request failed. The body describes the error
+          headers:
+            X-Metad-RequestID:
+              description: The ID of the request in the audit, error and debug logs
+              schema:
+                type: string
+            X-Metad-Version:
+              description: The version of the state that the request read or created, if any
+              schema:
+                type: string
+            Retry-After:
+              description: Seconds after which a retry may succeed
+              schema:
+                type: string
+            WWW-Authenticate:
+              description: The required authentication scheme. It is sent with status 401
+              schema:
+                type: string
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Problem"
+            application/yaml:
+              schema:
+                $ref: "#/components/schemas/Problem"
+            text/plain; charset=utf-8:
+              schema:
+                type: string
+  /v1/exposures/{name}:
+    put:
+      operationId: putExposure
+      tags:
+        - exposures
+      summary: Replace and confirm what a host, an address or a range may see of other tenants
+      security:
+        - {}
+        - token:
+            - rules
+      parameters:
+        - name: Accept
+          in: header
+          description: The format of the response. Without this header, the response is plain text
+          schema:
+            type: string
+            default: application/json
+        - schema:
+            type: string
+            minLength: 1
+          required: true
+          name: name
+          in: path
+        - schema:
+            type: string
+            description: Format JSON with line breaks; "false" turns it off
+          required: false
+          description: Format JSON with line breaks; "false" turns it off
+          name: pretty
+          in: query
+        - schema:
+            type: string
+            pattern: ^[!-~]{1,255}$
+          required: false
+          name: idempotency-key
+          in: header
+        - schema:
+            type: string
+          required: false
+          name: x-metad-author
+          in: header
+        - schema:
+            type: string
+            description: Apply the write only if the lease with this id is held
+          required: false
+          description: Apply the write only if the lease with this id is held
+          name: x-metad-if-lease
+          in: header
+        - schema:
+            type: string
+            description: Like X-Metad-If-Lease, and the values end with the lease
+          required: false
+          description: Like X-Metad-If-Lease, and the values end with the lease
+          name: x-metad-lease
+          in: header
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              properties:
+                paths:
+                  type: object
+                  additionalProperties:
+                    type: array
+                    items:
+                      type: string
+                      minLength: 1
+                      maxLength: 255
+                  description: The other tenants that the reader may see at each path of its grant. "*" stands for every tenant
+              required:
+                - paths
+              additionalProperties: false
+      responses:
+        "200":
+          description: The write was committed, and has been applied on this node
+          headers:
+            X-Metad-RequestID:
+              description: The ID of the request in the audit, error and debug logs
+              schema:
+                type: string
+            X-Metad-Version:
+              description: The version of the state that the request read or created, if any
+              schema:
+                type: string
+            X-Metad-Warning:
+              description: A JSON list of warnings. It is present if the write succeeded but is probably a mistake
+              schema:
+                type: string
+            X-Metad-Warning-Details:
+              description: "A JSON list with one item for each warning: its ProblemDetails, or null if it has none"
+              schema:
+                type: string
+            Idempotency-Replayed:
+              description: '"true" if an earlier request with the same Idempotency-Key already applied the write'
+              schema:
+                type: string
+            X-Metad-Changed:
+              description: '"false" if the write has changed nothing, and so has created no version'
+              schema:
+                type: string
+            X-Metad-Undo:
+              description: '"none" if the write cannot be undone'
+              schema:
+                type: string
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Confirmation"
+            application/yaml:
+              schema:
+                $ref: "#/components/schemas/Confirmation"
+            text/plain; charset=utf-8:
+              schema:
+                type: string
+        default:
+          description: The request failed. The body describes the error
+          headers:
+            X-Metad-RequestID:
+              description: The ID of the request in the audit, error and debug logs
+              schema:
+                type: string
+            X-Metad-Version:
+              description: The version of the state that the request read or created, if any
+              schema:
+                type: string
+            Retry-After:
+              description: Seconds after which a retry may succeed
+              schema:
+                type: string
+            WWW-Authenticate:
+              description: The required authentication scheme. It is sent with status 401
+              schema:
+                type: string
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Problem"
+            application/yaml:
+              schema:
+                $ref: "#/components/schemas/Problem"
+            text/plain; charset=utf-8:
+              schema:
+                type: string
+    delete:
+      operationId: deleteExposure
+      tags:
+        - exposures
+      summary: Withdraw all data of other tenants from a host, an address or a range
+      security:
+        - {}
+        - token:
+            - rules
+      parameters:
+        - name: Accept
+          in: header
+          description: The format of the response. Without this header, the response is plain text
+          schema:
+            type: string
+            default: application/json
+        - schema:
+            type: string
+            minLength: 1
+          required: true
+          name: name
+          in: path
+        - schema:
+            type: string
+            description: Format JSON with line breaks; "false" turns it off
+          required: false
+          description: Format JSON with line breaks; "false" turns it off
+          name: pretty
+          in: query
+        - schema:
+            type: string
+            pattern: ^[!-~]{1,255}$
+          required: false
+          name: idempotency-key
+          in: header
+        - schema:
+            type: string
+          required: false
+          name: x-metad-author
+          in: header
+        - schema:
+            type: string
+            description: Apply the write only if the lease with this id is held
+          required: false
+          description: Apply the write only if the lease with this id is held
+          name: x-metad-if-lease
+          in: header
+        - schema:
+            type: string
+            description: Like X-Metad-If-Lease, and the values end with the lease
+          required: false
+          description: Like X-Metad-If-Lease, and the values end with the lease
+          name: x-metad-lease
+          in: header
+      responses:
+        "200":
+          description: The write was committed, and has been applied on this node
+          headers:
+            X-Metad-RequestID:
+              description: The ID of the request in the audit, error and debug logs
+              schema:
+                type: string
+            X-Metad-Version:
+              description: The version of the state that the request read or created, if any
               schema:
                 type: string
             X-Metad-Warning:

@@ -27,7 +27,7 @@ var hostKind = kind{
 	normalizers: map[string]normalizer{
 		"name": normalizeName, "addresses": normalizeAddresses, "macs": normalizeMACs, "networks": normalizeNetworks, "tenant": normalizeTenant, "mapping": normalizeHostMapping,
 		"rules": normalizeRules, "data": normalizeData, "session": normalizeSession, "identity": normalizeIdentity, "boot_files": normalizeTextFiles,
-		"profiles": normalizeList,
+		"profiles": normalizeList, "expose": normalizeExposed,
 	},
 	read:      readHost,
 	write:     writeHost,
@@ -57,6 +57,10 @@ var hostSchema = schema.Schema{
 		},
 		"networks": schema.SetAttribute{Optional: true, ElementType: types.StringType, Description: "The networks in which a DHCP server may give the host an address"},
 		"tenant":   schema.StringAttribute{Optional: true, Description: "The tenant or OpenStack project that owns the host"},
+		"expose": schema.MapAttribute{
+			Optional: true, ElementType: types.SetType{ElemType: types.StringType},
+			Description: `For each path in the host's rules, mapping or profiles, the other tenants whose data the host may see there. "*" stands for every tenant. If omitted, the provider does not manage them`,
+		},
 		"mapping":  mappingAttribute,
 		"rules":    rulesAttribute,
 		"session":  schema.StringAttribute{Optional: true, Description: `Whether the host must send session tokens: "off", "reported" (reads without a token are served, but recorded) or "required". Default: the network's setting`},

@@ -3,7 +3,10 @@ package provider
 import (
 	"context"
 	"encoding/json"
+	"net/url"
 	"reflect"
+	"slices"
+	"strings"
 
 	"metad/integrations/client"
 )
@@ -31,7 +34,40 @@ func readHost(ctx context.Context, api *client.Manage, prior object) (*remote, e
 			host.attributes[list.name] = distinct(stored[list.name])
 		}
 	}
+	if prior["expose"] != nil {
+		if host.attributes["expose"], err = readExposed(ctx, api, asString(prior["name"])); err != nil {
+			return nil, err
+		}
+	}
 	return hosts.readContent(ctx, api, prior, host)
+}
+
+// readExposed returns the other tenants whose data a host may see, by path.
+func readExposed(ctx context.Context, api *client.Manage, name string) (object, error) {
+	answer, err := api.Query(ctx, "/v1/exposures", url.Values{"reader": {name}})
+	if err != nil {
+		return nil, err
+	}
+	page, err := documentOf("/v1/exposures", answer)
+	if page == nil {
+		return object{}, err
+	}
+	for _, exposure := range asList(page.document["exposures"]) {
+		return asObject(asObject(exposure)["paths"]), nil
+	}
+	return object{}, nil
+}
+
+// normalizeExposed sorts the tenants, and drops the paths that have none, as the cluster does.
+func normalizeExposed(value any, _ object) (any, error) {
+	paths := object{}
+	for path, tenants := range asObject(value) {
+		if list := slices.Clone(asList(tenants)); len(list) > 0 {
+			slices.SortFunc(list, func(a, b any) int { return strings.Compare(asString(a), asString(b)) })
+			paths[path] = list
+		}
+	}
+	return paths, nil
 }
 
 func identityOf(stored object) any {

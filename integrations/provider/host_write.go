@@ -40,6 +40,9 @@ func addHost(c change, files bootFiles, b *batch) error {
 	}
 	b.retriesConflict = document["profiles"] != nil
 	b.add(operation, hosts.route+c.key, document)
+	if paths := c.config["expose"]; paths != nil {
+		b.add("put", "/v1/exposures/"+c.key, object{"paths": paths})
+	}
 	return nil
 }
 

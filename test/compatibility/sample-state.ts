@@ -193,6 +193,9 @@ async function writeProfiles(node: Node): Promise<void> {
   // The registry remembers the tenant whose data a removed profile has left.
   await write('PUT', '/v1/profiles/left', { tenant: 'shop', data: { key: 'a' } });
   await write('DELETE', '/v1/profiles/left');
+  // A host of another tenant, to which those data are exposed.
+  const monitor = { addresses: ['10.0.9.77'], tenant: 'ops', mapping: { left: '/profiles/left' } };
+  await write('POST', '/v1/batch', { do: [{ put: '/v1/hosts/monitor', value: monitor }], expose: true });
 }
 
 /** Each place where a MAC address is stored, if the cluster knows them. */

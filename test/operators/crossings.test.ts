@@ -100,9 +100,9 @@ describe('a name that another tenant has', () => {
 
 describe('a warning', () => {
   const ENTERS = /"db" exists .* the network blue read its data/;
-  const READS = /read data of the host "db" \(network red/;
+  const READS = /read data of the host "web" \(network red/;
+  const WEB = `host add web ${RED_2}`;
   const LOST = /read "\/roles\/web\/secret", which was forbidden/;
-  const LEFT = /values at "\/nodes\/db", which may be those of an earlier host \(network red/;
   const allowed = { mapping: { role: '/roles/web' }, rules: [{ allow: '/roles/web' }] };
   test.for<[string, readonly string[], string | object, RegExp]>([
     ['of a further address', [], `host add db ${BLUE}`, ENTERS],
@@ -118,40 +118,19 @@ describe('a warning', () => {
       ENTERS,
     ],
     ['of another tenant', [], 'host edit db --tenant blue --take-data', /the tenant "blue" read its data/],
-    ['of data that a removed host left', ['host remove db'], `host add db ${BLUE} --tenant red`, LEFT],
-    ['of the same without an address', ['host remove db'], 'host add db --network blue --take-data', LEFT],
+    ['of a key to a host in another network', [WEB], `host add app ${BLUE} --path peer=/nodes/web`, READS],
+    ['of a range', [WEB], 'range replace 10.0.0.0/24@blue --path peer=/nodes/web', READS],
     [
-      'of the same in a file',
-      ['host remove db'],
-      { hosts: { db: { addresses: [BLUE], tenant: 'red' } } },
-      LEFT,
-    ],
-    ['of a key to a foreign host', [], `host add app ${BLUE} --path peer=/nodes/db --expose`, READS],
-    [
-      'of a key in another tenant',
+      'of a wildcard',
       [],
-      `host add app ${RED_2} --tenant blue --allow /nodes/db/password --expose`,
-      READS,
-    ],
-    ['of a range', [], 'range replace 10.0.0.0/24@blue --path peer=/nodes/db --expose', READS],
-    ['of a wildcard', [], `host add app ${BLUE} --allow /nodes/*/password --expose`, /hosts of all networks/],
-    [
-      'of a foreign reader that was there first',
-      [`host add app ${BLUE} --path peer=/nodes/web`],
-      `host add web ${RED_2}`,
-      /host "app" \(network blue\) read data of the host "web"/,
+      `host add app ${BLUE} --allow /nodes/*/password --expose`,
+      /hosts of other networks/,
     ],
     [
       'of a takeover from another tenant',
       [],
       `host add app ${RED} --tenant blue --take-over`,
       /tenant "red" read the data/,
-    ],
-    [
-      'of a range in the network of a tenant',
-      [],
-      'range replace 10.0.0.0/24@red --path peer=/nodes/db --expose',
-      READS,
     ],
     [
       'of a first tenant with a new machine',
@@ -227,20 +206,10 @@ describe('addresses without a registered host', () => {
   });
   const unmap = (address: string) => ({ delete: `/v1/mapping/${address}` });
   const DEFAULT = '10.0.0.5';
-  const LEFT = /values at "\/nodes\/m", which may be those of an earlier host/;
   const READS = /@blue read data of the host "m"/;
   const sibling = { put: '/v1/hosts/h', value: { addresses: [RED, RED_2], mapping: { role: '/roles/web' } } };
   test.for<[string, object[][], RegExp]>([
-    [
-      'a host after a mapping',
-      [[map(DEFAULT)], [unmap(DEFAULT)], [{ put: '/v1/hosts/m', value: { addresses: [BLUE] } }]],
-      LEFT,
-    ],
-    ['a mapping after a mapping', [[map(RED)], [unmap(RED)], [map(BLUE)]], LEFT],
-    ['a move in one write', [[map(DEFAULT)], [unmap(DEFAULT), map(BLUE)]], LEFT],
-    ['a second network', [[map(BLUE)], [map(RED)]], READS],
-    ['two networks in one write', [[map(DEFAULT), map(BLUE)]], READS],
-    ['a reader that was there first', [[map(BLUE, 'peer')], [map(DEFAULT)]], READS],
+    ['a second network', [[map(DEFAULT)], [map(BLUE, 'peer')]], READS],
     [
       'a lease that ends with its mapping',
       [[sibling], [{ post: `/v1/mapping/${RED}`, value: { node: '/nodes/h' } }], [unmap(RED)]],

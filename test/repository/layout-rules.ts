@@ -27,7 +27,7 @@ export const LAYERS: Readonly<Record<string, readonly string[]>> = {
     'manage',
   ],
   [`${METAD_API}/vm`]: [
-    ...['records', 'peer-queries', 'ranges', 'networks', 'callers'],
+    ...['records', 'peer-queries', 'exposures', 'ranges', 'networks', 'callers'],
     ...['sessions', 'identity', 'isolation', 'request-log', 'boot-files', 'grants', 'history'],
     ...['gateways', 'delivery', 'hosts', 'enrollment', 'profiles'],
     ...['batches', 'reports', 'explain', 'network-settings', 'write-review'],

@@ -26,6 +26,7 @@ import { withoutControls } from './framework/output.ts';
 import { gatewayCommand } from './gateways/gateway.ts';
 import { HELP } from './help.ts';
 import { explainCommand } from './hosts/explain.ts';
+import { exposureCommand } from './hosts/exposure.ts';
 import { hostCommand } from './hosts/host-command.ts';
 import { identityCommand } from './identity/identity.ts';
 import { importCommand } from './imports/import-command.ts';
@@ -38,7 +39,12 @@ import { initCommand, setupCommand } from './setup/commands.ts';
 const GROUPS: Readonly<Record<string, Readonly<Record<string, (options: ProgramOptions) => Command>>>> = {
   'Data:': DATA_COMMANDS,
   'History:': { history: historyCommand, undo: undoCommand, diff: diffCommand, erase: eraseCommand },
-  'Hosts:': { host: hostCommand, profile: profileCommand, explain: explainCommand },
+  'Hosts:': {
+    host: hostCommand,
+    profile: profileCommand,
+    exposure: exposureCommand,
+    explain: explainCommand,
+  },
   'Delivery:': { readers: readersCommand, requests: requestsCommand, rollout: rolloutCommand },
   'Networks:': { range: rangeCommand, network: networkCommand, gateway: gatewayCommand },
   'Files:': { export: exportCommand, apply: applyCommand, import: importCommand },

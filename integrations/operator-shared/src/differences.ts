@@ -72,7 +72,7 @@ export function differencesIn(
  */
 function isKnownRecord(recordKind: string, { member }: Difference): boolean {
   if (recordKind === 'file') return member?.name === 'size' || member?.name === 'sha256';
-  return ['host', 'session', 'range', 'network', 'profile'].includes(recordKind);
+  return ['host', 'session', 'range', 'network', 'profile', 'tenant', 'exposure'].includes(recordKind);
 }
 
 /** One difference for each field of a record that changes. Null means no record, undefined an unknown one. */

@@ -41,7 +41,8 @@ export function refusalText(error: Error, wordings: RemedyTexts = FLAGS): string
 
 /** Returns an error's message without the position of a refused operation. A failed condition keeps its position. */
 export function withoutOperation(error: Error): string {
-  const isReworded = operationOf(error) !== null || detailsOf(error)?.remedy === 'takeData';
+  const isReworded =
+    operationOf(error) !== null || ['takeData', 'exposeTenant'].includes(detailsOf(error)?.remedy ?? '');
   return isReworded ? refusalText(error) : error.message;
 }
 

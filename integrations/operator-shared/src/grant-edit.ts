@@ -21,7 +21,8 @@ export interface GrantFlags {
 /**
  * Applies changes to a grant, and lets the rules follow the mapping. A target is a path of the data that a key of the
  * mapping leads to. A new target gets a rule that allows it, unless it has a rule. A target that no key has any more
- * loses the allowing rule. The derived rules (see derived-rules.ts) are generated again.
+ * loses the allowing rule. The derived rules (see derived-rules.ts) are generated again, except
+ * those that the grant did not have.
  */
 export function editGrant(grant: Grant, flags: GrantFlags): Grant {
   if (flags.reset_rules) {
@@ -63,7 +64,18 @@ export function editGrant(grant: Grant, flags: GrantFlags): Grant {
   // A rule that exists already keeps its position, and is not added a second time.
   for (const rule of kept) addedModes.delete(rule.path);
   const rules = [...kept, ...[...addedModes].map(([to, mode]) => ({ path: to, mode }))];
-  return { mapping, rules: withDerivedRules(rules.filter((rule) => !removedRulePaths.includes(rule.path))) };
+  const edited = withDerivedRules(rules.filter((rule) => !removedRulePaths.includes(rule.path)));
+  // The stored rules may let an allowing rule win on purpose. That stays, unless the flags forbid something again.
+  const stored = new Set(grant.rules?.map(({ path }) => path));
+  const repeated = current.filter(({ path, mode }) => mode === ALLOW || !forbid.includes(path));
+  const omitted = new Set(
+    grant.rules
+      ? withDerivedRules(repeated).flatMap(({ path }) =>
+          stored.has(path) || forbid.includes(path) ? [] : path,
+        )
+      : [],
+  );
+  return { mapping, rules: edited.filter(({ path, mode }) => mode === ALLOW || !omitted.has(path)) };
 }
 
 /** Reads `KEY=PATH`, `KEY=/A,/B` or `KEY=`. Returns null for any other text. */

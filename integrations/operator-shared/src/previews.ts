@@ -44,7 +44,9 @@ export function unplannedDifferences(
   const sideEffects = records.flatMap(({ kind, path, before, after }) =>
     kind === 'host' && before && after
       ? recordDifferences(`host ${path}`, derivedFieldsOf(before), derivedFieldsOf(after))
-      : [],
+      : kind === 'exposure'
+        ? recordDifferences(`exposure ${path}`, before, after)
+        : [],
   );
   return [...differencesIn(changes), ...sideEffects, ...departureDifferences(changes, records)].filter(
     ({ place }) => !planned.has(place),

@@ -39,7 +39,7 @@ export function documentOf(path: string, values: Values): MetadataValue {
 
 /** Returns the URL path by which a batch operation specifies its target. */
 export function targetOf(
-  tree: '/v1/data' | '/v1/mapping' | '/v1/hosts' | '/v1/profiles' | '/v1/ranges',
+  tree: '/v1/data' | '/v1/mapping' | '/v1/hosts' | '/v1/profiles' | '/v1/ranges' | '/v1/exposures',
   path: string,
 ): string {
   return `${tree}${path.split('/').map(encodeURIComponent).join('/')}`;

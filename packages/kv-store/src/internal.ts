@@ -18,7 +18,7 @@ export * from './commands/client.ts';
 export { type Codec, Combinators, type Layout } from './commands/codec.ts';
 export { type ChangeKind, isChangeKind, isUndo, REFUSAL_CAUSES } from './commands/command.ts';
 export * from './commands/command-codec.ts';
-export { isLeaseCommand, isRegistryCommand, mayGrowState } from './commands/command-table.ts';
+export { isLeaseCommand, isRegistryCommand, levelOfFormat, mayGrowState } from './commands/command-table.ts';
 export * from './commands/feature-level.ts';
 export * from './commands/grant.ts';
 export * from './commands/lease.ts';

@@ -4,7 +4,6 @@ import { DEFAULT_METAD_SETTINGS } from '../src/core/settings.ts';
 import { Clients } from '../src/core/view/clients.ts';
 import { ChangeFeed } from '../src/core/wait/change-feed.ts';
 import { HOST_GRANTS } from '../src/vm/grants/host-grants.ts';
-import { EndedHosts } from '../src/vm/isolation/ended-hosts.ts';
 import { RecordCache } from '../src/vm/records/record-cache.ts';
 import { ClientRecord, PathEntry } from '../src/vm/request-log/client-record.ts';
 import { FormerRecords } from '../src/vm/request-log/former-records.ts';
@@ -80,23 +79,4 @@ test('the reads of a removed machine are kept only while an undo can bring it ba
   for (const [machine, at] of Object.entries(machines)) former.maybeAdd(machine, record, 0, at);
   feed.read((view) => former.tidy(view, 0));
   expect(Object.keys(machines).map((machine) => former.of(machine).length)).toEqual([1, 0, 1]);
-});
-
-test('the index of removed hosts forgets an old name only if its data are gone', async () => {
-  const { node, feed } = start();
-  await node.write('PUT', '/v1/data/nodes/with-data/key', 'secret');
-  const page = (last: number | null, ...names: string[]) => ({
-    last,
-    hosts: names.map((name) => [name, { id: name, networks: ['red'], tenant: 'red' }] as const),
-  });
-  feed
-    .read((view) => vi.spyOn(view.effects(), 'endedHosts'))
-    .mockReturnValueOnce(page(1, 'with-data', 'without-data'))
-    .mockReturnValueOnce(page(2 + KEPT_LIMITS.maxVersions, 'recent', 'other'))
-    .mockReturnValueOnce(page(null));
-  const ended = new EndedHosts(feed);
-  Array.from(ended.update());
-  expect(['with-data', 'without-data', 'recent'].map((name) => ended.livesOf(name).length)).toEqual([
-    1, 0, 1,
-  ]);
 });

@@ -231,6 +231,38 @@ async function usePreviousMetadctl(): Promise<void> {
   expect((await cluster.metadata(3, '/nocloud/user-data', '10.0.8.1')).text).toContain('web: 1');
 }
 
+/** Node 1 is new, and the others are old. A grant keeps exactly the tenants that it reaches when they are upgraded. */
+async function upgradeTenants(): Promise<void> {
+  const run = (id: number, line: string) => metadctl(...line.split(' '), ...cluster.endpoints(id));
+  const add = (tenant: string, address: string) =>
+    cluster
+      .client([1])
+      .hosts.put(`${tenant}-db`, { addresses: [address], tenant, data: { key: `of-${tenant}` } });
+  const seenBy = async (id: number, address: string) => {
+    await cluster.converged();
+    return (await cluster.metadata(id, '/nodes', address)).text.match(/of-\w+/g);
+  };
+  await add('shop', '10.0.9.11');
+  await add('bank', '10.0.9.12');
+  const monitor = 'host add monitor 10.0.9.13 --tenant shop --allow /nodes';
+  for (const id of [1, 2]) expect((await run(id, monitor)).output).toContain('of the tenant "bank"');
+  expect((await run(2, `${monitor} --expose`)).code).toBe(0);
+  for (const id of [2, 3]) {
+    for (const at of cluster.ids) expect(await seenBy(at, '10.0.9.13')).toEqual(['of-bank', 'of-shop']);
+    await replace(id, METAD);
+  }
+  await untilHighestLevel(cluster);
+  await add('club', '10.0.9.14');
+  for (const id of cluster.ids) expect(await seenBy(id, '10.0.9.13')).toEqual(['of-bank', 'of-shop']);
+  expect((await run(1, 'check health')).output).toMatch(/WARNING +exposures: .*: monitor\n/);
+  expect((await run(2, 'exposure confirm monitor')).code).toBe(0);
+  await cluster.converged();
+  expect((await run(1, 'check health')).output).not.toContain('exposures');
+  expect((await run(3, 'exposure remove monitor')).code).toBe(0);
+  expect(await seenBy(1, '10.0.9.13')).toEqual(['of-shop']);
+  await expectNoFalseAlarm(cluster);
+}
+
 test(
   'a cluster of the previous release is upgraded and rolled back without losing a write',
   ROLLING,
@@ -336,6 +368,7 @@ test(
     }
     await usePreviousMetadctl();
     expect(await rowsOf(1)).toEqual(await rowsOf(2));
+    await upgradeTenants();
   },
 );
 

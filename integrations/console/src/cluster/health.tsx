@@ -1,4 +1,5 @@
 import type { ClusterView } from '../../../operator-shared/src/cluster-view.ts';
+import { readExposureFindings } from '../../../operator-shared/src/exposures.ts';
 import { readGatewayFindings } from '../../../operator-shared/src/gateway-checks.ts';
 import { readGuestFaults } from '../../../operator-shared/src/guest-lockouts.ts';
 import { type Finding, testCluster, warningsOf } from '../../../operator-shared/src/health.ts';
@@ -43,6 +44,11 @@ export function Health({ view }: { readonly view: ClusterView }) {
   const { client } = useSession();
   const guests = useRead('guests', (options) => readGuestFaults(client.fleet, options), GUESTS);
   const gateways = useGatewayFindings();
+  const exposures = useRead(
+    'exposures',
+    (options) => readExposureFindings(client.exposures, options),
+    GUESTS,
+  );
   const tests = [
     ...testCluster(view),
     ...findRestoreFindings(view),
@@ -51,6 +57,7 @@ export function Health({ view }: { readonly view: ClusterView }) {
   const failed = tests.filter(({ passed }) => !passed);
   const warnings = byRemedy([
     ...gateways.filter(({ warning }) => warning),
+    ...(exposures.value ?? []),
     ...warningsOf(view, guests.value),
   ]);
   return (

@@ -13,6 +13,7 @@ import { LINKS, navigate, SELF } from '../state/route.ts';
 import { hasScope } from '../state/scopes.ts';
 import { useSession } from '../state/session.ts';
 import { useRead } from '../state/use-read.ts';
+import { Exposed } from './exposed.tsx';
 
 const VIEWS = ['Explained', 'Response'] as const;
 const MAX_OTHER_PATHS = 5;
@@ -147,6 +148,7 @@ function Explained({ address, path, namesOwner }: ExplainQuery & { readonly name
       {(explanation) => (
         <>
           {namesOwner && <Owner explanation={explanation} />}
+          <Exposed explanation={explanation} />
           <ExplainedValues explanation={explanation} />
         </>
       )}

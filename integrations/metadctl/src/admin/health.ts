@@ -1,4 +1,5 @@
 import { Command } from 'commander';
+import { readExposureFindings } from '../../../operator-shared/src/exposures.ts';
 import { readGatewayFindings } from '../../../operator-shared/src/gateway-checks.ts';
 import { readGuestFaults } from '../../../operator-shared/src/guest-lockouts.ts';
 import { type Finding, findingOf, testCluster, warningsOf } from '../../../operator-shared/src/health.ts';
@@ -19,11 +20,12 @@ export function checkCommand(): Command {
     const view = await readEndpoints(session);
     const results = [...testCluster(view), findingOf('endpoints', view.split), ...findRestoreFindings(view)];
     const failed = results.filter(({ passed }) => !passed);
-    const [gateways, guestFaults] = await Promise.all([
+    const [gateways, exposures, guestFaults] = await Promise.all([
       readGatewayFindings(session.client.gateways, session),
+      readExposureFindings(session.client.exposures, session),
       readGuestFaults(session.client.fleet, session),
     ]);
-    const report = [...results, ...gateways, ...warningsOf(view, guestFaults)];
+    const report = [...results, ...gateways, ...exposures, ...warningsOf(view, guestFaults)];
     session.show(report, {
       table: () => formatTable(report.flatMap(rowsOf)),
       value: () => failed.map(({ test }) => test).join('\n'),

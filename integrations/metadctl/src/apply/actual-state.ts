@@ -1,6 +1,7 @@
 import { isAtOrBelow, parentOf, ROOT } from '@metad/kv-store/internal';
 import { profilePathOf } from '@metad/kv-store/internal/vm';
 import type {
+  Exposure,
   ManagedHost,
   ManagedNetwork,
   ManagedProfile,
@@ -9,6 +10,7 @@ import type {
 } from '@metad/metad-api/client';
 import { readStoredFiles, type StoredFiles } from '../../../operator-shared/src/hosts/stored-files.ts';
 import { isForbidden, valueAbove } from '../data/selection.ts';
+import { onStatus } from '../framework/command-error.ts';
 import type { ManageSession } from '../framework/manage-command.ts';
 import { hideProgress, showProgress } from '../framework/progress.ts';
 
@@ -21,6 +23,7 @@ export interface ReadScope {
   readonly hosts: boolean;
   readonly ranges: boolean;
   readonly networks: boolean;
+  readonly exposures: boolean;
   /** With `optional`, a credential that may not list the profiles gets none. */
   readonly profiles: 'needed' | 'optional' | false;
   /** `owner` is the name of a host, or the path of a profile. */
@@ -48,6 +51,7 @@ export interface ActualState {
   readonly ranges: ReadonlyMap<string, ManagedRange>;
   readonly networks: ReadonlyMap<string, ManagedNetwork>;
   readonly profiles: ReadonlyMap<string, ManagedProfile>;
+  readonly exposures: ReadonlyMap<string, Exposure>;
   /** By the name of a host, or the path of a profile. */
   readonly bootFiles: ReadonlyMap<string, StoredFiles>;
 }
@@ -120,6 +124,12 @@ export async function readActualState(scope: ReadScope, session: ManageSession):
     const ranges = await readByName(scope.ranges, client.ranges.list({ signal }), ({ range }) => range);
     const networks = await readByName(scope.networks, client.networks.list({ signal }), ({ name }) => name);
     const profiles = await readProfiles();
+    // Nodes of 0.11.0 do not have this route.
+    const exposures = await readByName(
+      scope.exposures,
+      client.exposures.list({ signal }),
+      ({ reader }) => reader,
+    ).catch(onStatus(404, new Map<string, Exposure>()));
     const owners = [
       ...[...hosts.values()].map((one) => [one.name, one.files] as const),
       ...[...profiles.values()].map((one) => [profilePathOf(one.name), one.files] as const),
@@ -130,7 +140,7 @@ export async function readActualState(scope: ReadScope, session: ManageSession):
         bootFiles.set(next[0], await readStoredFiles(...next, session));
     };
     await Promise.all(Array.from({ length: PARALLEL_READS }, work));
-    return { hosts, addressesWithoutHost, ranges, networks, profiles, bootFiles };
+    return { hosts, addressesWithoutHost, ranges, networks, profiles, exposures, bootFiles };
   };
   try {
     // Data and records (hosts, profiles, ranges and networks) are read concurrently: the node builds a page of one kind

@@ -16,6 +16,7 @@ import { isFileName } from '../desired-state/list-folder.ts';
 import { settingsOfHost } from '../desired-state/setting-schemas.ts';
 import { isHostName } from '../framework/argument-parsers.ts';
 import type { ActualState } from './actual-state.ts';
+import { exportedExposures } from './exposures.ts';
 
 export type FolderContent = Map<string, string | Uint8Array>;
 
@@ -69,7 +70,8 @@ export function filesOf(actual: ActualState, exclude: readonly string[]): Folder
     add('profiles', name, { tenant, ...(merge && { merge }) }, profileHasFile(name));
   const ranges = [...actual.ranges].map(([range, grant]): Entry => [range, grantFields(grant)]);
   const networks = [...actual.networks].map(([name, { name: _, ...settings }]): Entry => [name, settings]);
-  for (const [name, entries] of Object.entries({ ...others, addresses, ranges, networks }))
+  const exposures: Entry[] = exportedExposures(actual);
+  for (const [name, entries] of Object.entries({ ...others, addresses, ranges, networks, exposures }))
     addChunks(
       files,
       name,

@@ -45,7 +45,15 @@ export async function exportTo(folder: string, flags: ExportFlags, session: Mana
   const wantsBootFiles: ReadScope['wantsBootFiles'] = (_, host) =>
     !exclude.includes(CLOUD_INIT) && !host?.enrolled;
   const all = await readActualState(
-    { roots: [ROOT], hosts: true, ranges: true, networks: true, profiles: 'optional', wantsBootFiles },
+    {
+      roots: [ROOT],
+      hosts: true,
+      ranges: true,
+      networks: true,
+      exposures: true,
+      profiles: 'optional',
+      wantsBootFiles,
+    },
     session,
   );
   const permanent = new Map([...all.values].filter(([path]) => !all.leased.has(path)));

@@ -282,8 +282,7 @@ export class HostPlanner {
     const setsIdSeparately = instanceId !== undefined && boot !== null && record === null;
     // With boot files, even an unchanged id is sent, so that the node refuses a meta-data file with another one.
     const id = boot === null ? instanceId : wanted.settings?.instanceId;
-    const movesTenant = record?.tenant && settings.tenant !== undefined && this.#desired.tableHosts.has(name);
-    const takeData = movesTenant && this.#options.takesOver ? true : this.#options.takeData;
+    const { takeData } = this.#options;
     const plan = planChange({
       before,
       addressGrants,
@@ -313,14 +312,14 @@ export class HostPlanner {
     };
   }
 
-  /** Without `--take-over`, refuses a row with the name of another tenant's host, whose data the machine would read. */
+  /** Without `--take-data`, refuses a row with the name of another tenant's host, whose data the machine would read. */
   #checkTenant(name: string, { settings }: DesiredHost): void {
     const tenant = this.#actual.hosts.get(name)?.tenant;
-    if (!this.#desired.tableHosts.has(name) || this.#options.takesOver || this.#options.takeData) return;
+    if (!this.#desired.tableHosts.has(name) || this.#options.takeData) return;
     if (tenant && settings?.tenant !== undefined && settings.tenant !== tenant)
       this.#refuse(
         name,
-        `${name} belongs to the tenant ${tenant}; choose another name, or add --take-over to change the tenant of that host`,
+        `${name} belongs to the tenant ${tenant}; choose another name, or add --take-data to change the tenant of that host`,
       );
   }
 

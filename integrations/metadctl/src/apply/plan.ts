@@ -21,6 +21,7 @@ import type { ManageSession } from '../framework/manage-command.ts';
 import { warningsOfUnreached } from '../hosts/unreached-networks.ts';
 import { type ActualState, type ReadScope, readActualState, rootsOf } from './actual-state.ts';
 import { findSpared, type Spared } from './enrolled-data.ts';
+import { withExposures } from './exposures.ts';
 import { planData } from './plan-data.ts';
 import { HostPlanner, stepOf } from './plan-hosts.ts';
 import { planProfiles, prunedProfilePaths } from './plan-profiles.ts';
@@ -111,6 +112,7 @@ export async function makePlan(
     hosts: hosts.size + addresses.size + prunedNetworks.size > 0,
     ranges: ranges.size + fullyPrunedNetworks.size > 0,
     networks: networks.size + fullyPrunedNetworks.size > 0,
+    exposures: desired.exposures.size > 0,
     profiles: namesProfiles ? 'needed' : prunedProfiles.length > 0 && 'optional',
     wantsBootFiles(owner) {
       const [host, profile] = [hosts.get(owner), profiles.get(profileNameOf(owner) ?? '')];
@@ -139,8 +141,7 @@ export async function makePlan(
   const isLast = ({ removedProfile = '' }: Step) => enrolling.has(removedProfile);
   const recordSteps = [
     ...profileSteps.filter((step) => !isLast(step)),
-    ...hostSteps,
-    ...planRanges(desired, actual, fullyPrunedNetworks),
+    ...withExposures([...hostSteps, ...planRanges(desired, actual, fullyPrunedNetworks)], desired, actual),
   ];
   const spared = await findSpared(desired, actual, options.prune, session);
   const dataStepsAt = await planData(desired, actual, { prune: prunedPaths, spared: spared.hosts }, session);

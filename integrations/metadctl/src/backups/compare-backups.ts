@@ -88,6 +88,7 @@ const KINDS = new Map([
   ['file', 'boot file'],
   ['session', 'session mode'],
   ['left', 'tenant of the data at'],
+  ['tenant', 'tenant of the data at'],
   ['settings', 'setting'],
   ['requests', 'idempotency key number'],
   ['history', 'history of version'],

@@ -1,6 +1,6 @@
 import { parentOf } from '@metad/kv-store/internal';
 import { profilePathOf } from '@metad/kv-store/internal/vm/host-model';
-import type { BootFile, NetworkSettings } from '@metad/metad-api/client';
+import type { BootFile, ExposedPaths, NetworkSettings } from '@metad/metad-api/client';
 import { Leaves } from '../../../operator-shared/src/files/leaves.ts';
 import type { Grant } from '../../../operator-shared/src/grant.ts';
 import { printable } from '../../../operator-shared/src/text.ts';
@@ -59,6 +59,8 @@ export class DesiredState {
   readonly addresses = new Map<string, PartialGrant>();
   readonly ranges = new Map<string, PartialGrant>();
   readonly networks = new Map<string, NetworkSettings>();
+  /** By host, address or range. An exposure that the files omit stays as it is in the cluster. */
+  readonly exposures = new Map<string, ExposedPaths>();
   /**
    * Paths with wildcards, and `cloud-init`. They come from `export --exclude`. The files omit them on purpose, so
    * `apply` never removes them.
@@ -108,8 +110,8 @@ export class DesiredState {
   }
 
   get isEmpty(): boolean {
-    const { data, hosts, profiles, addresses, ranges, networks } = this;
-    return [data.values, data.lists, hosts, profiles, addresses, ranges, networks].every(
+    const { data, hosts, profiles, addresses, ranges, networks, exposures } = this;
+    return [data.values, data.lists, hosts, profiles, addresses, ranges, networks, exposures].every(
       ({ size }) => size === 0,
     );
   }

@@ -27,7 +27,16 @@ import { HOST_SETTINGS, listOf, NETWORK_SCHEMAS, PROFILE_SETTINGS } from './sett
 // A `part` is a parsed subtree with its source location. The parser gives every scalar as a string, and null or an
 // omitted value as ''.
 
-export const SECTIONS = ['data', 'hosts', 'profiles', 'addresses', 'ranges', 'networks', 'exclude'] as const;
+export const SECTIONS = [
+  'data',
+  'hosts',
+  'profiles',
+  'addresses',
+  'ranges',
+  'networks',
+  'exposures',
+  'exclude',
+] as const;
 export type Section = (typeof SECTIONS)[number];
 
 /** A subtree that the schema passes through, because a function below checks it. */
@@ -60,6 +69,14 @@ const HOST = objectWith({
 const GRANT = objectWith(GRANT_FIELDS);
 const NETWORK = objectWith(NETWORK_SCHEMAS);
 const PATH = z.string('expected a path').startsWith('/', 'expected a path that starts with "/"');
+const EXPOSED = z.preprocess(
+  (tree) => (tree === '' ? {} : tree),
+  z.record(
+    PATH,
+    listOf(z.string('expected a tenant').min(1), 10_000),
+    'expected lines such as "/nodes: [red]"',
+  ),
+);
 const RULE = z.union(
   [
     z.strictObject({ allow: PATH }).transform(({ allow }) => ({ path: allow, mode: ALLOW }) as const),
@@ -129,7 +146,7 @@ export function addData({ data, locations }: DesiredState, base: string, part: P
   locations.noteValues(base, part.where);
 }
 
-/** Adds one host, profile, address, range or network. `written` is its name as the file spells it. */
+/** Adds one host, profile, address, range, network or exposure. `written` is its name as the file spells it. */
 export function addItem(
   desired: DesiredState,
   section: Exclude<Section, 'data' | 'exclude'>,
@@ -148,6 +165,7 @@ export function addItem(
     return cloudInit && new Map(Object.entries(cloudInit) as [BootFile, Buffer][]);
   };
   if (section === 'networks') add(desired.networks, parseNetwork, check(NETWORK, part));
+  else if (section === 'exposures') add(desired.exposures, parseReader, check(EXPOSED, part));
   else if (section === 'profiles') {
     const [{ tenant, merge, cloudInit, data }, path] = [check(PROFILE, part), profilePathOf(written)];
     add(desired.profiles, parseProfileName, { tenant, merge, cloudInit: readFiles(path, cloudInit) });
@@ -170,6 +188,10 @@ export function addItem(
     check(GRANT, part);
     add(desired[section], section === 'ranges' ? parseRange : parseAddress, readGrant(part));
   }
+}
+
+function parseReader(text: string): string {
+  return text.includes('/') ? parseRange(text) : (clientInAnySpelling(text) ?? parseListedHostName(text));
 }
 
 function readGrant(owner: Parsed): PartialGrant {

@@ -22,6 +22,7 @@ export interface WriteFlags {
   readonly dry_run?: true;
   readonly yes?: true;
   readonly expose?: true;
+  readonly no_expose?: true;
 }
 
 interface Plan {
@@ -103,7 +104,16 @@ async function withPreview(
   { client, signal }: ManageSession,
 ): Promise<PlannedWrite | SingleWrite> {
   const plan =
-    'batch' in planned ? { ...planned, batch: { ...planned.batch, expose: flags.expose } } : planned;
+    'batch' in planned
+      ? {
+          ...planned,
+          batch: {
+            ...planned.batch,
+            expose: flags.expose,
+            do: [...planned.batch.do, ...(flags.no_expose ? withdrawalsFor(planned.batch) : [])],
+          },
+        }
+      : planned;
   if (plan.differences.length === 0) return plan;
   const reach = flags.dry_run || needsQuestion(plan, flags);
   const asking =
@@ -120,6 +130,17 @@ async function withPreview(
       ...(flags.dry_run && preview?.undo === false ? [NO_UNDO] : []),
     ],
   };
+}
+
+/** Returns the operations that withdraw the exposures of the hosts, ranges and addresses whose grants a batch writes. */
+function withdrawalsFor(batch: PlannedWrite['batch']): BatchOperation[] {
+  const readers = batch.do.flatMap((operation) => {
+    const { put, post, patch, value = {} } = Object(operation);
+    const target: string = put ?? post ?? patch ?? '';
+    if (target === '/v1/rule') return Object.keys(value);
+    return /^\/v1\/(?:ranges\/(.+)|(?:hosts|mapping)\/([^/]+))/.exec(target)?.slice(1).find(Boolean) ?? [];
+  });
+  return [...new Set(readers)].map((reader) => ({ delete: `/v1/exposures/${reader}` }));
 }
 
 async function confirmAndSend(

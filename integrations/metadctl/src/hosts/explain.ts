@@ -11,6 +11,7 @@ import {
   pathText,
   reasonOf,
 } from '../../../operator-shared/src/explanation.ts';
+import { describeExposed } from '../../../operator-shared/src/exposures.ts';
 import { type Grant, grantOf, isEmpty, targetsOf } from '../../../operator-shared/src/grant.ts';
 import { type AddressGrant, grantsDiffer, type Host } from '../../../operator-shared/src/hosts/host.ts';
 import { printable } from '../../../operator-shared/src/text.ts';
@@ -197,7 +198,8 @@ function formatContent({
   const lines = formatTable(table)
     .split('\n')
     .map((line, at) => colour(line, table[at]?.[0]));
-  return [title, ...lines, ...explanations.flatMap(notesOf)].join('\n');
+  const exposed = describeExposed(explanations[0]?.exposed ?? {}).map((one) => `Exposed to it: ${one}`);
+  return [title, ...lines, ...exposed, ...explanations.flatMap(notesOf)].join('\n');
 }
 
 function colour(line: string, verdict: string | undefined): string {

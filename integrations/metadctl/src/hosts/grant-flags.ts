@@ -1,4 +1,4 @@
-import { type Command, InvalidArgumentError } from 'commander';
+import { type Command, InvalidArgumentError, Option } from 'commander';
 import type { Grant } from '../../../operator-shared/src/grant.ts';
 import {
   editGrant,
@@ -37,7 +37,13 @@ export function addGrantOptions<C extends Command>(command: C): C {
       'Add an access rule that forbids reading this path and the data below it (repeatable)',
       collectPaths,
     )
-    .option(...EXPOSE);
+    .option(...EXPOSE)
+    .addOption(
+      new Option(
+        '--no_expose',
+        'Accept a path that covers other tenants, such as /nodes, and hide all their data from the machine',
+      ).conflicts('expose'),
+    );
 }
 
 /** Refuses a `--remove-rule` that matches no rule of these grants, nor a rule that the other flags add. */

@@ -26,7 +26,13 @@ export async function findExtras(
   { roots, hasNetwork }: ImportScope,
   session: ManageSession,
 ): Promise<Extras> {
-  const others = { ranges: false, networks: false, profiles: false, wantsBootFiles: () => false } as const;
+  const others = {
+    ranges: false,
+    networks: false,
+    exposures: false,
+    profiles: false,
+    wantsBootFiles: () => false,
+  } as const;
   const { values, hosts, addressesWithoutHost } = await readActualState(
     { ...others, roots, hosts: hasNetwork !== null },
     session,

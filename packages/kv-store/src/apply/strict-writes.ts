@@ -2,11 +2,11 @@ import type Database from 'better-sqlite3';
 import { combineCommands, type NetChange, type TreeCommand } from '../commands/combine-commands.ts';
 import type { ContentCommand, ShapeConflict } from '../commands/command.ts';
 import { joinPath, listMayReplace, parentOf, ROOT, rangeBelow } from '../commands/path.ts';
-import type { Leaf } from '../commands/state-content.ts';
+import type { Leaf, TreeName } from '../commands/state-content.ts';
 import type { Tree } from './tables/tree.ts';
 
 /**
- * Checks a strict write against the shape of the data. Such a write replaces the values that its leaves would hide. It is
+ * Checks a strict write against the shape of one tree. Such a write replaces the values that its leaves would hide. It is
  * refused if one of its own leaves would be hidden, or if it has a list for a branch that is not a list. Values that are
  * already hidden stay as they are.
  *
@@ -14,17 +14,19 @@ import type { Tree } from './tables/tree.ts';
  */
 export class StrictWrites {
   readonly #tree: Tree;
+  readonly #name: TreeName;
   readonly #pathsBetween: Database.Statement<[from: string, to: string], string>;
 
-  constructor(db: Database.Database, tree: Tree) {
+  constructor(db: Database.Database, tree: Tree, name: TreeName) {
     this.#tree = tree;
-    const between = 'SELECT path FROM data WHERE path >= ? AND path < ?';
+    this.#name = name;
+    const between = `SELECT path FROM ${name} WHERE path >= ? AND path < ?`;
     this.#pathsBetween = db.prepare<[string, string], string>(between).pluck();
   }
 
   /** Returns a conflict, or the commands that remove the values which the operations would hide. Changes no row. */
   plan(operations: readonly ContentCommand[]): ShapeConflict | TreeCommand[] {
-    const commands = operations.filter((one): one is TreeCommand => 'tree' in one && one.tree === 'data');
+    const commands = operations.filter((one): one is TreeCommand => 'tree' in one && one.tree === this.#name);
     const net = combineCommands(commands);
     const [only, second] = net.leaves;
     if (only && !second && net.cleared.length === 0 && this.#tree.overwrites(only)) return [];
@@ -47,7 +49,7 @@ export class StrictWrites {
         (branches.get(parentOf(leaf) ?? ROOT) && this.#hasBelow(leaf, (path) => !isRemoved(path))),
     );
     if (hidden !== undefined) return { cause: 'hasChildren', path: hidden[0] };
-    return covered.map((path) => ({ type: 'deleteValue', tree: 'data', path }));
+    return covered.map((path) => ({ type: 'deleteValue', tree: this.#name, path }));
   }
 
   /** Returns the ancestors of the leaves, each with whether it has rows below it, and those that have a visible value. */

@@ -77,7 +77,7 @@ function encodeWrite(command: WriteCommand): Uint8Array {
   // A command that no node can read must not get into the log.
   readWrite(command, fields);
   const bytes = packPlain(fields, fieldsOffset(WRITE_FORMAT));
-  bytes[0] = WRITE_FORMAT;
+  bytes[0] = Math.max(WRITE_FORMAT, WRITE_FORMATS[levelOfOperations(command.operations)]);
   writeStamp(bytes, command);
   return bytes;
 }

@@ -20,6 +20,7 @@ import {
   REATTACH_LEVEL,
   RENEWAL_LEVEL,
   SKIPPED_VERSIONS_LEVEL,
+  TENANT_RULE_LEVEL,
   UNDO_LEVEL,
 } from './feature-level.ts';
 import { union } from './fields.ts';
@@ -39,9 +40,10 @@ export const WRITE_FORMATS = {
   [BACKUP_PLACES_LEVEL]: 8,
   [HOST_TEXTS_LEVEL]: 9,
   [REATTACH_LEVEL]: 10,
+  [TENANT_RULE_LEVEL]: 11,
 } as const;
 
-/** The format of every new write. */
+/** The format of every new write that has no command of a higher level. */
 export const WRITE_FORMAT = WRITE_FORMATS[REATTACH_LEVEL];
 
 /** A feature level that has a write format. */

@@ -133,7 +133,7 @@ export interface WriteCommand {
    */
   readonly isByAdmin?: true;
   /**
-   * A strict write never hides a value of the data, and never stores a hidden one. Needs `STRICT_WRITES_LEVEL`. A retry may
+   * A strict write never hides a value or a mapping key, and never stores a hidden one. Needs `STRICT_WRITES_LEVEL`. A retry may
    * set it differently.
    */
   readonly isStrict?: true;

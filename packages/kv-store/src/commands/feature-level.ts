@@ -122,6 +122,12 @@ export const LEASES_LEVEL = 10;
 /** A read index may come with the index of the last release of an address: see `Releases` in cluster-api. */
 export const RELEASE_NOTES_LEVEL = 11;
 
+/** Machines see no data of other tenants, unless an exposure allows it: see vm/commands/tenants.ts and vm/tenants. */
+export const TENANT_RULE_LEVEL = 11;
+
+/** A strict write never hides a key of a mapping either. */
+export const STRICT_MAPPINGS_LEVEL = 11;
+
 /**
  * Every supported peer knows this level. A leader raises the cluster to it regardless of the other members, and accepts
  * no write before that.

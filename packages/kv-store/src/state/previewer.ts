@@ -46,7 +46,7 @@ export class Previewer {
         const { access, changes } = planned;
         return { version: before.version, result, ...firstOf(isBrief ? [] : changes), access };
       }
-      const finishAccess = beginAccessPreview(this.#view, write.operations);
+      const finishAccess = beginAccessPreview(this.#view);
       const { result } = commands.apply(write, before);
       const { version } = result;
       const head = { version: before.version, result };

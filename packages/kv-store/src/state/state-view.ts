@@ -74,6 +74,8 @@ export class StateView {
   #versions: VersionRows | null = null;
   #effects: VersionEffects | null = null;
   #grants: GrantTexts | null = null;
+  /** The result of `hasTenants`, and the index of the entry at which it was read. */
+  #tenantUse = { index: -1, isUsed: false };
   /** Cached until the transaction ends. */
   #state: StateRow | null = null;
 
@@ -168,6 +170,19 @@ export class StateView {
       verifyRow(this.#db, checksum, [path, hidden, value, setAt]);
       return [path, value];
     });
+  }
+
+  /** @internal */
+  hasTenants(): boolean {
+    const { index } = this.#row();
+    if (this.#tenantUse.index !== index) this.#tenantUse = { index, isUsed: this.registry().hasTenants() };
+    return this.#tenantUse.isUsed;
+  }
+
+  /** @internal */
+  tenantLookup(): (branch: string) => string {
+    const tenants = this.registry().tenants();
+    return (branch) => tenants.ofBranch(branch);
   }
 
   /** The history has all changes after this version, except those that were too large. */

@@ -17,20 +17,26 @@ import {
   type WriteCommand,
 } from '../commands/command.ts';
 import type { LoneCommand } from '../commands/command-table.ts';
-import { HOSTS_LEVEL } from '../commands/feature-level.ts';
+import { HOSTS_LEVEL, TENANT_RULE_LEVEL } from '../commands/feature-level.ts';
 import type { Grant } from '../commands/grant.ts';
 import type { Setting } from '../commands/state-content.ts';
 import type { Version } from '../commands/version.ts';
 import { dataPathOfCondition } from './commands/profile.ts';
 import { isRecordKind } from './commands/registry.ts';
+import { recordOfBranch } from './commands/tenants.ts';
 import { HostEdits } from './hosts/host-edits.ts';
 import { findOwnerChanges, ownerChanges } from './hosts/owner-changes.ts';
 import { HostPlan } from './planning/host-plan.ts';
 import { hostsToRegister, isRegistration, type Registration } from './planning/registration.ts';
 import { bootFilesAt } from './registry/boot-file-names.ts';
 import { RecordEdits } from './registry/record-edits.ts';
+import { indexName } from './registry/registry-view.ts';
 import { ReportTable } from './reports/report-table.ts';
 import { readKeySet, settingsAfter, withdrawals } from './signing-keys/key-set.ts';
+import { TenantApplier } from './tenants/tenant-applier.ts';
+import { type TenantChanges, TenantEdits } from './tenants/tenant-edits.ts';
+import { TenantPlan } from './tenants/tenant-plan.ts';
+import { TenantUndo } from './tenants/tenant-undo.ts';
 import { HostExposure } from './undo/host-exposure.ts';
 import { RegistryUndo } from './undo/registry-undo.ts';
 
@@ -50,6 +56,8 @@ export class VmApplier implements VmFeatures {
   readonly #records: RecordEdits;
   readonly #undo: RegistryUndo;
   readonly #exposure: HostExposure;
+  readonly #tenants: TenantApplier;
+  readonly #tenantUndo: TenantUndo;
   /** All clients that have, or had until this write, a mapping, rules or a host. Reads every row. */
   readonly #allClients: Database.Statement<[], string>;
 
@@ -61,6 +69,8 @@ export class VmApplier implements VmFeatures {
     this.#records = new RecordEdits(db, (host) => this.#reports.dropOutdated(host));
     this.#undo = new RegistryUndo(db, this.#clients);
     this.#exposure = new HostExposure(db);
+    this.#tenants = new TenantApplier(db, this.#records, this.#clients, limits.names);
+    this.#tenantUndo = new TenantUndo(db);
     this.#allClients = db
       .prepare<[], string>(
         `${MAPPED_CLIENTS} UNION SELECT host FROM rules
@@ -71,16 +81,34 @@ export class VmApplier implements VmFeatures {
 
   plan(operations: readonly ContentCommand[], write: WriteCommand, step: Step): Plan | Refusal {
     const hosts = new HostEdits(this.#records, this.#clients, step);
-    const planned = new HostPlan(hosts, this.#settings, step.before.featureLevel).expand(operations, write);
+    const { featureLevel } = step.before;
+    const plan = new HostPlan(hosts, this.#settings, featureLevel);
+    const planned = plan.expand(operations, write);
     if ('cause' in planned) return { type: 'hostConflict', conflict: planned };
+    const hasTenants = featureLevel >= TENANT_RULE_LEVEL && this.#tenants.concern(operations);
+    const tenants = hasTenants ? new TenantEdits(hosts, (client) => plan.grants.get(client)) : null;
+    const conflict = tenants && new TenantPlan(tenants, operations, (area) => this.#tenantsIn(area)).run();
+    if (conflict !== null) return { type: 'hostConflict', conflict };
     return {
       operations: planned,
       finish: (changed, recording) => {
-        if (!isRegistration(operations, this.#records)) return this.#finish(hosts, changed, recording);
+        if (!isRegistration(operations, this.#records))
+          return this.#finish(hosts, tenants, changed, recording);
+        const ofTenants = tenants?.finish([]);
         const records = hosts.finishNew(recording);
-        return { ...changed, records, owners: ownerChanges([], records.clients) };
+        return withTenants({ ...changed, records, owners: ownerChanges([], records.clients) }, ofTenants);
       },
     };
+  }
+
+  /** Two tenants are enough to find one that is not the reader's. */
+  #tenantsIn(area: string): string[] {
+    const names = this.#records.stored.names('tenants', { prefix: `${area}/`, limit: 2 });
+    return names.map((name) => name.slice(area.length + 1));
+  }
+
+  labelTenants(changed: ContentChange, recording: Recording): ContentChange {
+    return this.#tenants.label(changed, recording);
   }
 
   /** Plans a write that would be applied as a registration. Returns null for any other write. Changes no row. */
@@ -107,9 +135,14 @@ export class VmApplier implements VmFeatures {
     return withdrawals(readKeySet(this.#settings.reader).keys.filter(({ node }) => !voterIds.has(node)));
   }
 
-  /** At `HOSTS_LEVEL`, each existing key `node` that points to `/nodes/NAME` creates the host NAME. */
   raiseLevel(level: number, before: Position): boolean {
-    if (before.featureLevel >= HOSTS_LEVEL || level < HOSTS_LEVEL) return false;
+    const reaches = (one: number): boolean => before.featureLevel < one && level >= one;
+    const hasHosts = reaches(HOSTS_LEVEL) && this.#createMappedHosts(before);
+    return (reaches(TENANT_RULE_LEVEL) && this.#tenants.upgrade(before.version)) || hasHosts;
+  }
+
+  /** Each existing key `node` that points to `/nodes/NAME` creates the host NAME. */
+  #createMappedHosts(before: Position): boolean {
     const { version, time } = before;
     const hosts = new HostEdits(this.#records, this.#clients, { version, time, before });
     const all = this.#allClients.all();
@@ -139,12 +172,15 @@ export class VmApplier implements VmFeatures {
     return this.#exposure.findHost(version, shows);
   }
 
-  planUndo(undone: Version, step: Step): Plan {
+  planUndo({ version, exposes }: UndoCommand, step: Step): Plan | Refusal {
     const hosts = new HostEdits(this.#records, this.#clients, step);
-    return {
-      operations: this.#undo.restore(undone, hosts),
-      finish: (changed, recording) => this.#finish(hosts, changed, recording),
-    };
+    const operations = this.#undo.restore(version, hosts);
+    const hasTenants = step.before.featureLevel >= TENANT_RULE_LEVEL && this.#tenants.concernUndo();
+    const tenants = hasTenants ? new TenantEdits(hosts, (client) => this.#clients.grant(client)) : null;
+    const branch = tenants && this.#tenantUndo.plan(tenants, version);
+    if (branch !== null && !exposes)
+      return { type: 'undoRefused', obstacle: { type: 'exposes', host: recordOfBranch(branch)[1] } };
+    return { operations, finish: (changed, recording) => this.#finish(hosts, tenants, changed, recording) };
   }
 
   lastChangeOf(kind: ConditionKind, name: string): Version | undefined {
@@ -152,9 +188,17 @@ export class VmApplier implements VmFeatures {
   }
 
   rowsOf(command: Exclude<VmCommand, LoneCommand>): number {
-    if (command.type === 'initSettings') return 0;
+    if (command.type === 'initSettings' || command.type === 'exposeGrants') return 0;
+    const { stored } = this.#records;
+    // A new tenant concerns all hosts that may inherit it.
+    if (command.type === 'putProfile' && command.tenant !== undefined) {
+      const { tenant = command.tenant } = stored.profile(command.name) ?? {};
+      if (tenant !== command.tenant) return this.#rowsOfHosts('');
+    }
+    if (command.type === 'setNetwork' && this.#tenants.concern([command]))
+      return this.#rowsOfHosts(indexName(command.name, ''));
     if (command.type === 'enrollHost') return ROWS_PER_HOST * command.nics.length;
-    const present = this.#records.stored.host(command.name)?.addresses ?? [];
+    const present = stored.host(command.name)?.addresses ?? [];
     const given = command.type === 'putHost' ? command : undefined;
     const grants = [given, present[0] === undefined ? undefined : this.#clients.grant(present[0])];
     const rowsPerAddress = grants.reduce(
@@ -168,8 +212,22 @@ export class VmApplier implements VmFeatures {
     );
   }
 
+  /** Estimates the work for the hosts with this prefix in the index `member`, and for the clients without a host. */
+  #rowsOfHosts(prefix: string): number {
+    const [{ stored }, limit] = [this.#records, this.#limits.rows];
+    return (
+      ROWS_PER_HOST * (1 + stored.span('member', { prefix, limit }).count) +
+      stored.span('unnamed', { limit }).count
+    );
+  }
+
   /** Updates the owners of the clients whose mappings or rules have changed, and writes the records. */
-  #finish(hosts: HostEdits, changed: ContentChange, recording: Recording): ContentChange {
+  #finish(
+    hosts: HostEdits,
+    tenants: TenantEdits | null,
+    changed: ContentChange,
+    recording: Recording,
+  ): ContentChange {
     const { mapping, rules } = changed;
     const clients =
       mapping === 'many'
@@ -177,6 +235,15 @@ export class VmApplier implements VmFeatures {
         : [...new Set([...(mapping ? clientsOf(mapping) : []), ...(rules ?? [])])];
     hosts.follow(clients);
     const owners = findOwnerChanges(hosts, clients, mapping);
-    return { ...changed, owners, records: hosts.finish(clients, recording) };
+    const ofTenants = tenants?.finish(clients);
+    return withTenants({ ...changed, owners, records: hosts.finish(clients, recording) }, ofTenants);
   }
+}
+
+function withTenants(changed: ContentChange, ofTenants: TenantChanges | undefined): ContentChange {
+  const { records } = changed;
+  if (ofTenants === undefined || !records) return changed;
+  const regranted = [...(records.regranted ?? []), ...ofTenants.regranted];
+  const networks = [...new Set([...records.networks, ...ofTenants.networks])];
+  return { ...changed, handovers: ofTenants.handovers, records: { ...records, regranted, networks } };
 }

@@ -97,6 +97,8 @@ const EXPECTED: { readonly [Type in Operation['type']]: Expected<Extract<Operati
     'grows',
   ],
   deleteProfile: [{ type: 'deleteProfile', name: 'p' }, 53, 7, 9],
+  setExposure: [{ type: 'setExposure', name: 'a', exposed: [['/nodes', 'red']] }, 56, 11, 11],
+  exposeGrants: [{ type: 'exposeGrants' }, 57, 11, 11],
   reattachHost: [{ type: 'reattachHost', name: 'a', uuid: 'u', proof: 'p' }, 55, 8, 10, 'grows'],
   enrollHost: [
     {
@@ -138,9 +140,9 @@ describe.for(types)('%s', (type) => {
   const [example, code, level, format, ...traits] = EXPECTED[type];
   const write = writeWith(example);
 
-  test('is written in format 10', () => {
+  test('is written in format 10, unless it needs a later one', () => {
     const bytes = encodeCommand(write);
-    expect([bytes[0], decodeCommand(bytes)]).toEqual([10, write]);
+    expect([bytes[0], decodeCommand(bytes)]).toEqual([Math.max(10, format), write]);
   });
 
   test('has its code, and is read in the format of its level', () => {

@@ -60,7 +60,7 @@ export type Change =
 
 /** One changed record. `null` means none. `after` is absent when unknown. */
 export interface RecordChange {
-  /** `host`, `file`, `session` (the mode of a host), `range`, `network` or `profile`. Later releases may add kinds. */
+  /** `host`, `file`, `session` (the mode of a host), `range`, `network`, `profile`, `tenant` or `exposure`. Later releases may add kinds. */
   readonly kind: string;
   /** The name of the record. That of a file is `HOST/FILE`. */
   readonly path: string;
@@ -170,6 +170,10 @@ export interface Explanation {
   readonly network: string;
   /** The range that serves the address. */
   readonly range: string | null;
+  /** Set if the client has a tenant. */
+  readonly tenant?: string;
+  /** Set if the client may see data of other tenants: those tenants, by path. `*` stands for every tenant. */
+  readonly exposed?: Readonly<Record<string, readonly string[]>>;
   /** Set if the path is served from the host's boot files. */
   readonly bootFiles?: readonly string[];
   /** The entries of `bootFiles` that come from profiles, as in `ManagedHost`. */
@@ -229,7 +233,7 @@ export type BatchCondition =
   /** The path itself has this value. */
   | (ConditionTarget & { readonly equals: string });
 
-/** One operation of a batch. Its target is `/v1/rule`, or a path in `/v1/data`, `/v1/mapping`, `/v1/hosts`, `/v1/profiles` or `/v1/ranges`. */
+/** One operation of a batch. Its target is `/v1/rule`, or a path in `/v1/data`, `/v1/mapping`, `/v1/hosts`, `/v1/profiles`, `/v1/ranges` or `/v1/exposures`. */
 export type BatchOperation<Value = JsonValue> =
   /** Merges the value into the target. */
   | { readonly put: string; readonly value: Value }

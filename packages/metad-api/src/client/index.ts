@@ -133,6 +133,12 @@ export type {
   SkippedGateway,
 } from './vm/gateway-assignments.ts';
 export type { IdentityToken, IdentityTokenOptions } from './vm/identity-tokens.ts';
+export type {
+  ExposedPaths,
+  Exposure,
+  ExposureListOptions,
+  ManagedExposures,
+} from './vm/managed-exposures.ts';
 export {
   GATEWAY_PROBLEMS,
   GATEWAY_STATES,

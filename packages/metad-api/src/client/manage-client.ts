@@ -38,6 +38,7 @@ import { ManagedList, ManagedRecords } from './managed-records.ts';
 import { ManagedTree, type TreeWriteOptions } from './managed-tree.ts';
 import { Audience } from './vm/delivery.ts';
 import { Fleet } from './vm/delivery-activity.ts';
+import { ManagedExposures } from './vm/managed-exposures.ts';
 import { ManagedGateways } from './vm/managed-gateways.ts';
 import { isUnnamedClient, ManagedHosts, type UnnamedClient } from './vm/managed-hosts.ts';
 import { ManagedIdentity } from './vm/managed-identity.ts';
@@ -124,6 +125,8 @@ export class MetadManageClient {
   /** The addresses that have a mapping or rules, and no host. */
   readonly clients: ManagedList<UnnamedClient>;
   readonly ranges: ManagedRecords<ManagedRange, RangeSettings, RangeListOptions>;
+  /** What machines may see of other tenants. */
+  readonly exposures: ManagedExposures;
   readonly networks: ManagedNetworks;
   readonly gateways: ManagedGateways;
   readonly identity: ManagedIdentity;
@@ -154,6 +157,7 @@ export class MetadManageClient {
       name: 'clients',
       isItem: isUnnamedClient,
     });
+    this.exposures = new ManagedExposures(this.#calls);
     this.ranges = new ManagedRecords(this.#calls, RANGES);
     this.networks = new ManagedNetworks(this.#calls, NETWORKS);
     this.gateways = new ManagedGateways(this.#calls);

@@ -14,7 +14,14 @@ export type PackedChanges = readonly (string | number)[];
 
 export function packChange(change: Change, into: (string | number)[]): void {
   const names = namesOf(change);
-  into.push(change.type, change.version, change.type === 'data' ? change.appeared : 0, names.length);
+  const isData = change.type === 'data';
+  into.push(
+    change.type,
+    change.version,
+    isData ? change.appeared : 0,
+    (isData && change.tenant) || '',
+    names.length,
+  );
   for (const name of names) into.push(name);
 }
 
@@ -29,7 +36,7 @@ export function unpackBatch(batch: PackedBatch): AppliedBatch {
 }
 
 /** Number of items before the names of a change. */
-const HEAD = 4;
+const HEAD = 5;
 
 function namesOf(change: Change): readonly string[] {
   switch (change.type) {
@@ -54,8 +61,10 @@ function changeOf(packed: PackedChanges, at: number, count: number): Change {
   const changed = version(Number(packed[at + 1]));
   const names = packed.slice(at + HEAD, at + HEAD + count).map(String);
   switch (type) {
-    case 'data':
-      return { type, version: changed, paths: names, appeared: Number(packed[at + 2]) };
+    case 'data': {
+      const change = { type, version: changed, paths: names, appeared: Number(packed[at + 2]) };
+      return packed[at + 3] === '' ? change : { ...change, tenant: String(packed[at + 3]) };
+    }
     case 'mapping':
     case 'rules':
     case 'owner':

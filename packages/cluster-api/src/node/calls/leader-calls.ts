@@ -5,6 +5,7 @@ import {
   idempotencyKeyOf,
   isDecodable,
   isSlowToDecode,
+  levelOfFormat,
   MIN_FEATURE_LEVEL,
   stampWrite,
   tagOf,
@@ -182,6 +183,11 @@ export class LeaderCalls {
     const { command } = call;
     if (!this.#hasMinLevel)
       return this.#reachesMinLevel().then((has) => (has ? this.#propose(call) : refuse(LEVEL_TOO_LOW)));
+    if ((levelOfFormat(command[0]) ?? 0) > this.#options.currentLevel())
+      return refuse({
+        type: 'conflict',
+        message: 'this write needs a higher feature level; finish the upgrade of all nodes',
+      });
     if (command.byteLength > maxEntryBytes) return refuse({ type: 'tooLarge', maxBytes: maxEntryBytes });
     // Only the leader's size limit applies, not the limit of the node that received the client's request.
     const lackOfSpace = node.state.leader === node.id ? this.#findLackOfSpace(command) : null;

@@ -40,7 +40,9 @@ export interface VmFeatures {
   /** Like `findExposedRange`, for access of a host that the stored mappings and rules do not reveal. */
   findExposedHost(version: Version, shows: (grant: Grant) => boolean): string | null;
   /** Plans the part of an undo that concerns records. Changes no row. */
-  planUndo(undone: Version, step: Step): Plan;
+  planUndo(undo: UndoCommand, step: Step): Plan | Refusal;
+  /** Adds their tenants to the changes of a version, if the cluster has tenants. */
+  labelTenants(changed: ContentChange, recording: Recording): ContentChange;
 
   /** The branch of the data that a precondition stands for, or null if its kind stands for none. */
   branchOf(condition: Pick<Precondition, 'tree' | 'path'>): string | null;

@@ -8,11 +8,11 @@ import type { Version } from '../../commands/version.ts';
  * the field `hosts` has client addresses or networks, never host records.
  */
 export type Change =
-  /** `paths` is empty if only hidden values changed. */
-  | ({ readonly type: 'data'; readonly version: Version } & ChangedLeaves)
+  /** `paths` is empty if only hidden values changed. A version can have several such changes: see `TenantLeaves`. */
+  | ({ readonly type: 'data'; readonly version: Version } & TenantLeaves)
   /** The client addresses whose mappings changed. */
   | { readonly type: 'mapping'; readonly version: Version; readonly hosts: readonly string[] }
-  /** The client addresses whose rules or list of profiles changed. */
+  /** The client addresses whose rules, list of profiles, tenant or exposure changed. */
   | { readonly type: 'rules'; readonly version: Version; readonly hosts: readonly string[] }
   /** The clients that got or lost a host, or whose host, its boot files or its session mode changed. */
   | { readonly type: 'owner'; readonly version: Version; readonly hosts: readonly string[] }
@@ -34,6 +34,15 @@ export interface ChangedLeaves {
   /** The paths of the changed leaves. The leaves that appeared come first. */
   readonly paths: readonly string[];
   readonly appeared: number;
+}
+
+/**
+ * Changed leaves of the data that have one tenant. If a branch passes to another tenant, all its leaves disappear in a
+ * change with the old tenant, and appear in a later change with the new one.
+ */
+export interface TenantLeaves extends ChangedLeaves {
+  /** Absent for data without a tenant. */
+  readonly tenant?: string;
 }
 
 /**
@@ -60,6 +69,8 @@ export type TreeChange = ChangedLeaves | 'many';
 /** The changed rows of each kind; null if there are none. */
 export interface ChangedRows {
   readonly data: TreeChange | null;
+  /** Replaces `data` in a cluster with tenants. */
+  readonly byTenant?: readonly TenantLeaves[];
   readonly mapping: TreeChange | null;
   readonly rules: readonly string[] | null;
   /** Whether any settings changed. Settings do not affect readers of the trees. */
@@ -82,16 +93,19 @@ export interface ContentChange extends ChangedRows {
   /** Whether an undo has moved rows back with their old versions, so that `Position.versionFloor` must rise. */
   readonly hasOldVersions?: boolean;
   readonly owners?: OwnerChanges | undefined;
+  /** The earlier tenant of each branch that has another one now. Absent if the write has run no code for tenants. */
+  readonly handovers?: ReadonlyMap<string, string>;
 }
 
 /** Returns one Change for each kind of changed rows. */
 export function changesOf(
-  { data, mapping, rules, hasNewSettings, hasNewLeases, records }: ChangedRows,
+  { data, byTenant, mapping, rules, hasNewSettings, hasNewLeases, records }: ChangedRows,
   next: Version,
 ): Change[] {
   if (data === 'many' || mapping === 'many') return [{ type: 'reset', version: next }];
   const changes: Change[] = [];
-  if (data !== null) changes.push({ type: 'data', version: next, ...data });
+  for (const leaves of byTenant ?? (data === null ? [] : [data]))
+    changes.push({ type: 'data', version: next, ...leaves });
   if (hasNewSettings) changes.push({ type: 'settings', version: next });
   if (hasNewLeases) changes.push({ type: 'lease', version: next });
   if (mapping !== null) changes.push({ type: 'mapping', version: next, hosts: clientsOf(mapping) });

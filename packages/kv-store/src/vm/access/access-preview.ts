@@ -1,4 +1,3 @@
-import { isUndo, type Operations } from '../../commands/command.ts';
 import type { Setting } from '../../commands/state-content.ts';
 import type { Version } from '../../commands/version.ts';
 import type { StateView } from '../../state/state-view.ts';
@@ -17,14 +16,10 @@ export interface AccessPreview {
 }
 
 /** Call it before the write is applied. Call its result afterwards, with the version that the write has created. */
-export function beginAccessPreview(
-  view: StateView,
-  operations: Operations,
-): (version: Version) => AccessPreview {
+export function beginAccessPreview(view: StateView): (version: Version) => AccessPreview {
   const sessionStamp = view.setting(SESSION_STAMP_SETTING);
   return (version) => {
-    const undone = isUndo(operations) ? operations[0].version : null;
-    const access = [...view.effects().accessChanges(version, undone)].filter((one) => one !== undefined);
+    const access = [...view.effects().accessChanges(version)].filter((one) => one !== undefined);
     if (view.setting(SESSION_STAMP_SETTING) === sessionStamp) return { access };
     return { access, sessionSettings: view.settings(SESSION_SETTINGS) };
   };

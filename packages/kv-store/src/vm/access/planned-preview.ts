@@ -5,8 +5,9 @@ import type { ChangeKind } from '../../commands/command.ts';
 import { isAtOrBelow } from '../../commands/path.ts';
 import type { PreviewedChange } from '../../state/preview.ts';
 import { dataPathOf, isRecordKind } from '../commands/registry.ts';
+import { ownedBranchOf } from '../commands/tenants.ts';
 import type { Registration } from '../planning/registration.ts';
-import { type AccessChange, hostAbove, type VersionEffects } from './version-effects.ts';
+import type { AccessChange, VersionEffects } from './version-effects.ts';
 
 /**
  * Previews a registration (a write that only adds new hosts) from its plan alone, without writing a row. Returns null
@@ -22,8 +23,8 @@ export function planPreview(
     records.filter(({ kind }) => kind === 'host').map(({ name, value }) => [name, value]),
   );
   const access = hosts.map((put) => effects.accessOfNew(put, JSON.parse(plannedRecords.get(put.name) ?? '')));
-  const hostsWithEmptyBranch = new Set(
-    access.filter(({ hasOlderData }) => !hasOlderData).map(({ name }) => name),
+  const emptyBranches = new Set(
+    hosts.map(({ name }) => dataPathOf(name)).filter((one) => !effects.hasData(one)),
   );
   const found: ChangesByKind = { rules: [], records: [], mapping: [], file: [], data: [] };
   for (const command of commands) {
@@ -35,10 +36,8 @@ export function planPreview(
     const { tree, leaves } = command;
     if (tree === 'data') {
       // Allows one data command for each host, so that no command overwrites or removes the values of another.
-      const host = hostAbove(command.type === 'replace' ? command.path : (leaves[0]?.[0] ?? ''));
-      const branch = dataPathOf(host);
-      if (!hostsWithEmptyBranch.delete(host) || !leaves.every(([path]) => isAtOrBelow(path, branch)))
-        return null;
+      const branch = ownedBranchOf(command.type === 'replace' ? command.path : (leaves[0]?.[0] ?? '')) ?? '';
+      if (!emptyBranches.delete(branch) || !leaves.every(([path]) => isAtOrBelow(path, branch))) return null;
     }
     for (const [path, value] of eachOnce(leaves)) found[tree].push(added(tree, path, value));
   }

@@ -7,6 +7,7 @@ import { allNetworksOf, dataPathOf, MAX_HOST_ADDRESSES, type NetworkGrant } from
 
 export * from './host-addresses.ts';
 export * from './profile.ts';
+export * from './tenants.ts';
 export { allNetworksOf, dataPathOf, MAX_HOST_ADDRESSES };
 
 /** The form of a host's name. A name must also not be an IP address, which this pattern does not check. */

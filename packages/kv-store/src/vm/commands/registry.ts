@@ -16,14 +16,26 @@ import type { Version } from '../../commands/version.ts';
 /**
  * The kinds of records that have history and undo. They survive a restore. The name of a record is the host's name for
  * `host` and `session`, `HOST/FILE` or `/profiles/NAME/FILE` for `file`, `10.0.8.0/24` or `10.0.8.0/24@red` for
- * `range`, and its own name for `network` and `profile`.
+ * `range`, and its own name for `network` and `profile`. See tenants.ts for `tenant` and `exposure`.
  */
-export const RECORD_KINDS = ['host', 'file', 'session', 'range', 'network', 'profile'] as const;
+export const RECORD_KINDS = [
+  'host',
+  'file',
+  'session',
+  'range',
+  'network',
+  'profile',
+  'tenant',
+  'exposure',
+] as const;
 export type RecordKind = (typeof RECORD_KINDS)[number];
 
 /** Whether reads need a session token, as in EC2's IMDSv2. `reported` serves reads without a token, but lists their clients. */
 export const SESSION_MODES = ['off', 'reported', 'required'] as const;
 export type SessionMode = (typeof SESSION_MODES)[number];
+
+/** The settings that record whose VM a NIC was when its network changed its tenant. */
+export const TENANT_RECORDS = 'gateway/tenant/';
 
 export const SESSION_SETTINGS = 'session/';
 /** The setting with the session mode of one client is this prefix and the client. */
@@ -262,6 +274,14 @@ export type RegistryCommand =
   | { readonly type: 'setRange'; readonly name: string; readonly grant: Grant | null }
   /** An empty value removes the record. Any other is a JSON object of settings: see `networkRecord`. */
   | { readonly type: 'setNetwork'; readonly name: string; readonly value: string }
+  /** Replaces the `Exposure` of a reader. The write may then give that reader paths that lead to other tenants. */
+  | {
+      readonly type: 'setExposure';
+      readonly name: string;
+      readonly exposed: readonly (readonly [path: string, tenant: string])[];
+    }
+  /** Exposes the other tenants at each path that the write adds to a grant, and lets hosts enter their networks. */
+  | { readonly type: 'exposeGrants' }
   /**
    * Sets all these settings, unless one of them exists. The values may be random, so a retry of the write may have
    * other values, or omit this command.
@@ -305,7 +325,20 @@ export const CONFLICT_CAUSES = [
   'otherTenant',
   /** The data at the path `host` remain from a removed host or profile of the tenant `address`. */
   'tenantLeftData',
+  /** The reader `host` would get a path to another tenant's data. `address` is a `Crossing`, as JSON. */
+  'readsTenant',
+  /** Like `readsTenant`, where `host` would enter another tenant's network. */
+  'entersTenant',
+  /** The path `address` can't be exposed to the reader `host`, whose grant does not have that path. */
+  'notGranted',
 ] as const;
+
+/** A reader of the tenant `own` meets `tenant` at a path or in a network. */
+export interface Crossing {
+  readonly own: string;
+  readonly at: string;
+  readonly tenant: string;
+}
 
 /** Why the hosts, profiles or networks in the state forbid a write. */
 export interface HostConflict {

@@ -10,6 +10,7 @@ import {
   NEXT_GRANTS_LEVEL,
   PROFILES_LEVEL,
   REATTACH_LEVEL,
+  TENANT_RULE_LEVEL,
 } from '../../commands/feature-level.ts';
 import {
   checked,
@@ -53,6 +54,8 @@ export const VM_COMMANDS = {
   deleteProfile: { code: 53, level: PROFILES_LEVEL, family: 'registry', isAlone: false, grows: false },
   enrollHost: { code: 54, level: ENROLLMENT_LEVEL, family: 'registry', isAlone: false, grows: true },
   reattachHost: { code: 55, level: REATTACH_LEVEL, family: 'registry', isAlone: false, grows: true },
+  setExposure: { code: 56, level: TENANT_RULE_LEVEL, family: 'registry', isAlone: false, grows: false },
+  exposeGrants: { code: 57, level: TENANT_RULE_LEVEL, family: 'registry', isAlone: false, grows: false },
 } as const;
 
 /** Names become segments of paths. */
@@ -163,6 +166,8 @@ export const VM_LAYOUTS: Layouts<VmCommand> = {
   deleteProfile: { name: NAME },
   setRange: { name: TEXT, grant: RANGE_GRANT },
   setNetwork: { name: NAME, value: TEXT },
+  setExposure: { name: TEXT, exposed: TEXT_PAIRS },
+  exposeGrants: {},
   initSettings: { settings: TEXT_PAIRS },
   addReport: {
     address: NAME,

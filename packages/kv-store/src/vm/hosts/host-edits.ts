@@ -39,7 +39,15 @@ export class HostEdits {
   isUndoing = false;
   #idCount = 0;
 
-  constructor(records: RecordEdits, rows: ClientRows, { version, time, before }: Step) {
+  constructor(
+    records: RecordEdits,
+    rows: ClientRows,
+    {
+      version,
+      time,
+      before,
+    }: Omit<Step, 'before'> & { readonly before: Pick<Step['before'], 'digest' | 'featureLevel'> },
+  ) {
     this.records = records;
     this.rows = rows;
     this.#version = version;
@@ -156,9 +164,10 @@ export class HostEdits {
       if (
         stored !== null &&
         (kind === 'host' || kind === 'profile') &&
-        this.#featureLevel >= TENANT_DATA_LEVEL
+        this.#featureLevel === TENANT_DATA_LEVEL
       )
         noteLeftData(this, { kind, name, stored, value });
+      if (kind === 'tenant' || kind === 'tenants' || kind === 'exposure') continue;
       if (kind === 'address') affectedClients.add(name);
       else if (kind === 'network') networks.add(name);
       else if (kind === 'range') networks.add(networkNameOf(name));

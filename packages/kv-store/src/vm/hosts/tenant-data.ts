@@ -1,16 +1,13 @@
 import type { ClientRows } from '../../apply/tables/client-rows.ts';
 import type { ContentCommand, Operations } from '../../commands/command.ts';
 import { isAtOrBelow } from '../../commands/path.ts';
-import { profilePathOf } from '../commands/profile.ts';
-import { dataPathOf, type HostConflict, type HostRecord } from '../commands/registry.ts';
+import type { HostConflict, HostRecord } from '../commands/registry.ts';
+import { branchOfRecord } from '../commands/tenants.ts';
 import type { RecordEdits } from '../registry/record-edits.ts';
 
-// All tenants share the names of hosts and profiles, and a name decides where the data are. So a write that reuses a name
-// must not give one tenant's data to another tenant, unless it has `takesData`. Data can outlive their record. A registry
-// row of the kind `left`, whose name is the path of the data, then has the tenant of the removed record.
-//
-// Deleting the data does not remove that row, because an undo can restore them. The row has no effect while there are no
-// data or the name has a record, and is replaced when that record is removed.
+// How `TENANT_DATA_LEVEL` keeps a write from passing one tenant's data to another tenant. Higher levels use vm/tenants.
+// A registry row of the kind `left`, whose name is the path of the data, has the tenant of a removed record. The row has
+// no effect while there are no data or the name has a record.
 
 interface Edits {
   readonly records: RecordEdits;
@@ -25,10 +22,6 @@ function ownerIn(record: string | null | undefined): Owner | null {
   return owner?.isRegistered === false ? null : owner;
 }
 
-function pathOf(kind: 'host' | 'profile', name: string): string {
-  return kind === 'host' ? dataPathOf(name) : profilePathOf(name);
-}
-
 /** Checks a planned write. The result depends on the end of the write, not on the order of its operations. */
 export function findTenantConflict(
   operations: readonly ContentCommand[],
@@ -40,7 +33,7 @@ export function findTenantConflict(
   for (const put of operations) {
     if ((put.type !== 'putHost' && put.type !== 'putProfile') || put.takesData) continue;
     const kind = put.type === 'putHost' ? 'host' : 'profile';
-    const path = pathOf(kind, put.name);
+    const path = branchOfRecord(kind, put.name);
     const before = records.wasStored(kind, put.name)
       ? ownerIn(records.stored.row(kind, put.name)?.value)
       : null;
@@ -67,7 +60,7 @@ export function noteLeftData(
   }: { kind: 'host' | 'profile'; name: string; stored: string; value: string | null },
 ): void {
   const owner = ownerIn(value) === null ? ownerIn(stored) : null;
-  const path = pathOf(kind, name);
+  const path = branchOfRecord(kind, name);
   if (owner !== null) records.set('left', path, owner.tenant && rows.hasData(path) ? owner.tenant : null);
 }
 

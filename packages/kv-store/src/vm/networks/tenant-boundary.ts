@@ -6,23 +6,10 @@ import type { RegistryView } from '../registry/registry-view.ts';
 // Nodes apply a stricter rule before they propose an enrollment: see metad-api's tenant-rule.ts. This check must not change,
 // because old logs are replayed.
 
-/**
- * Returns the tenant of a network, or else the tenant of the profiles that the network gives to each new host. Empty if
- * there is none.
- */
-export function tenantOfNetwork(registry: RegistryView, network: string): string {
-  const { tenant, enroll } = JSON.parse(registry.row('network', network)?.value ?? '{}');
-  return tenant || tenantOfProfiles(registry, enroll);
-}
-
-function tenantOfProfiles(registry: RegistryView, profiles: readonly string[] = []): string {
-  return profiles.map((name) => registry.profile(name)?.tenant).find(Boolean) ?? '';
-}
-
 /** Whether a host with an address in the network `home` belongs to one tenant, and `network` to another. */
 function crossesTenants(registry: RegistryView, host: HostRecord, home: string, network: string): boolean {
-  const ofHost = host.tenant || tenantOfNetwork(registry, home) || tenantOfProfiles(registry, host.profiles);
-  const ofNetwork = tenantOfNetwork(registry, network);
+  const tenants = registry.tenants();
+  const [ofHost, ofNetwork] = [tenants.claimedBy({ ...host, networks: [home] }), tenants.ofNetwork(network)];
   return ofHost !== '' && ofNetwork !== '' && ofHost !== ofNetwork;
 }
 

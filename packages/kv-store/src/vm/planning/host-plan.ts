@@ -54,8 +54,8 @@ type HostChange = Omit<PutHost, 'type' | 'name' | 'creates' | 'takesOver' | 'mac
  * remembers in `next` the grants of its released addresses, so that a new address sees no more than they did.
  */
 export class HostPlan {
+  readonly grants: PlannedGrants;
   readonly #hosts: HostEdits;
-  readonly #grants: PlannedGrants;
   readonly #storedSettings: SettingsTable;
   readonly #settings = new Map<string, string>();
   /** The file names that this write has set, by host or profile. */
@@ -68,7 +68,7 @@ export class HostPlan {
     this.#keepsNextGrants = featureLevel >= NEXT_GRANTS_LEVEL;
     this.#featureLevel = featureLevel;
     this.#hosts = hosts;
-    this.#grants = new PlannedGrants(hosts.rows);
+    this.grants = new PlannedGrants(hosts.rows);
     this.#storedSettings = settings;
   }
 
@@ -79,18 +79,18 @@ export class HostPlan {
   ): readonly ContentCommand[] | HostConflict {
     for (const operation of operations) {
       if (!isRegistryCommand(operation)) {
-        this.#grants.commands.push(operation);
+        this.grants.commands.push(operation);
         continue;
       }
       const conflict = this.#plan(operation);
       if (conflict !== null) return conflict;
     }
-    const guardedHost = isByAdmin ? null : findGuardedHost(this.#hosts, this.#grants);
+    const guardedHost = isByAdmin ? null : findGuardedHost(this.#hosts, this.grants);
     if (guardedHost !== null) return needsAdmin(guardedHost);
     const conflict =
-      findProfileConflict(this.#hosts, this.#grants) ??
-      (this.#featureLevel >= TENANT_DATA_LEVEL ? findTenantConflict(operations, this.#hosts) : null);
-    return conflict ?? [...this.#grants.commands, { type: 'setSettings', settings: [...this.#settings] }];
+      findProfileConflict(this.#hosts, this.grants) ??
+      (this.#featureLevel === TENANT_DATA_LEVEL ? findTenantConflict(operations, this.#hosts) : null);
+    return conflict ?? [...this.grants.commands, { type: 'setSettings', settings: [...this.#settings] }];
   }
 
   #plan(command: RegistryCommand): HostConflict | null {
@@ -128,7 +128,9 @@ export class HostPlan {
         if (command.settings.every(([name]) => this.#setting(name) === ''))
           for (const [name, value] of command.settings) this.#settings.set(name, value);
         return null;
-      // VmApplier applies these without a plan.
+      // `TenantPlan` has the first two. VmApplier applies the others without a plan.
+      case 'setExposure':
+      case 'exposeGrants':
       case 'addReport':
       case 'deleteReport':
         return null;
@@ -273,10 +275,10 @@ export class HostPlan {
     for (const address of addresses) {
       const grant = added.includes(address) ? grantFor(address) : change;
       if (!this.#fitsLimits(grant)) return { cause: 'tooManyRows', host: name, address };
-      this.#grants.set(address, grant);
+      this.grants.set(address, grant);
       if (grant.mapping !== undefined || grant.rules !== undefined) this.#hosts.decidedClients.add(address);
     }
-    for (const address of removed) this.#grants.set(address, NO_GRANT);
+    for (const address of removed) this.grants.set(address, NO_GRANT);
     this.#moveModes(name, host, { added, removed, session: change.session });
     const instanceId = change.instanceId ?? this.#presentInstanceId(name, host);
     if (change.files !== undefined) this.#setFiles(name, change.files);
@@ -318,7 +320,7 @@ export class HostPlan {
     const owner = this.#hosts.binding(address)?.host;
     if (owner !== undefined)
       return takesOver ? this.#release(owner, address) : { cause: 'taken', host: owner, address };
-    const { mapping, rules } = this.#grants.get(address);
+    const { mapping, rules } = this.grants.get(address);
     if (mapping.length === 0 && rules === null) return null;
     this.#setMode(address, '');
     return takesOver ? null : { cause: 'taken', host: '', address };
@@ -327,7 +329,7 @@ export class HostPlan {
   /** The grants before the change of addresses, with the parts that the change gives to the whole host. */
   #grantsOf({ addresses, parked, next = [] }: HostRecord, change: HostChange): HostGrants {
     return {
-      addresses: addresses.map((address) => [address, withParts(this.#grants.get(address), change)]),
+      addresses: addresses.map((address) => [address, withParts(this.grants.get(address), change)]),
       parked: parked && withParts(parked, change),
       next: next.map(([network, grant]) => [network, withParts(grant, change)]),
     };
@@ -336,7 +338,7 @@ export class HostPlan {
   /** The grant of a new address below `NEXT_GRANTS_LEVEL`: a copy of the grant of one other address, or the parked grant. */
   #copyFor(address: string, host: HostRecord, change: HostChange): Grant {
     const source = addressToCopy(address, host.addresses);
-    return withParts(source === undefined ? (host.parked ?? NO_GRANT) : this.#grants.get(source), change);
+    return withParts(source === undefined ? (host.parked ?? NO_GRANT) : this.grants.get(source), change);
   }
 
   /**

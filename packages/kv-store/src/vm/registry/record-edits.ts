@@ -46,6 +46,11 @@ export class RecordEdits {
     return this.#editOf(kind, name).value;
   }
 
+  /** The row as it was before this write. */
+  before(kind: RowKind, name: string): string | null {
+    return this.#editOf(kind, name).stored;
+  }
+
   /** Whether the row existed before this write. */
   wasStored(kind: RowKind, name: string): boolean {
     return this.#editOf(kind, name).stored !== null;

@@ -13,6 +13,7 @@ import {
   SESSION_MODES,
   type SessionMode,
 } from '../commands/registry.ts';
+import { Tenants } from '../commands/tenants.ts';
 
 /**
  * The kinds of index rows in the table `registry`. They follow from the records, mappings and rules, and have no
@@ -27,6 +28,8 @@ import {
  * - `unnamed`: the clients that have a mapping or rules, but no host.
  * - `empty`: the clients that have a host, but neither a mapping nor rules.
  * - `identity`: the hosts that can get identity tokens.
+ * - `tenants`: `/nodes/TENANT` and `/profiles/TENANT` for each tenant that has ever had a branch there, and `/` once an
+ *   exposure was stored.
  */
 export const INDEX_KINDS = [
   'address',
@@ -39,6 +42,7 @@ export const INDEX_KINDS = [
   'unnamed',
   'empty',
   'identity',
+  'tenants',
 ] as const;
 export type IndexKind = (typeof INDEX_KINDS)[number];
 export type RowKind = RecordKind | IndexKind | 'report' | 'left';
@@ -159,9 +163,25 @@ export class RegistryView {
     return this.names(index, page).map((name) => name.slice(start.length));
   }
 
-  /** The name of a host or a profile that has a tenant other than this one. Tenants have no index, so this is a scan. */
-  ofOtherTenant(kind: 'host' | 'profile', tenant: string): string | undefined {
-    return this.#statements.ofOtherTenant.get(kind, tenant);
+  /** Whether readers must keep tenants apart. It is false below `TENANT_RULE_LEVEL`. */
+  hasTenants(): boolean {
+    return this.names('tenants', { limit: 1 }).length > 0;
+  }
+
+  /** The result is valid until the end of the transaction. */
+  tenants(): Tenants {
+    return new Tenants((kind, name) => this.row(kind, name)?.value ?? null);
+  }
+
+  /** Returns the registered host of an address, and any other name as it is: see `Exposure`. */
+  readerOf(client: string): string {
+    const host = this.binding(client)?.host;
+    return host !== undefined && this.host(host)?.isRegistered ? host : client;
+  }
+
+  /** Those of a host's profiles whose boot files it gets. */
+  servedProfiles(host: string, profiles: readonly string[] | undefined): readonly string[] | undefined {
+    return profiles?.length && this.hasTenants() ? this.tenants().servedProfiles(host, profiles) : profiles;
   }
 
   host(name: string): HostRecord | undefined {
@@ -214,7 +234,7 @@ export class RegistryView {
   /** The boot files that a host's guest gets: its own, and those of its profiles. See `winningFiles`. */
   bootFiles(host: string, profiles = this.host(host)?.profiles): BootFileRow[] {
     return winningFiles(
-      fileOwnersOf(host, profiles),
+      fileOwnersOf(host, this.servedProfiles(host, profiles)),
       (owner) => this.files(owner),
       (owner) => this.merges(owner),
     );
@@ -323,11 +343,6 @@ function prepareStatements(db: Database.Database) {
          ORDER BY name`,
       )
       .raw(),
-    ofOtherTenant: db
-      .prepare<[kind: string, tenant: string], string>(
-        `SELECT name FROM registry WHERE kind = ? AND NOT instr(value, '"tenant":""') AND value ->> 'tenant' != ? LIMIT 1`,
-      )
-      .pluck(),
     files: filesIn('registry'),
     unverifiedFiles: filesIn('main.registry'),
     // `cloud-init` may be a key of the mapping, or a group of keys. At most one key on the way to the id is not hidden.

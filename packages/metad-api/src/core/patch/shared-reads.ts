@@ -103,6 +103,11 @@ export class SharedPages implements LeafPages {
     return this.hasMissed && this.view === null;
   }
 
+  tenantLookup(): (branch: string) => string {
+    this.hasMissed = true;
+    return this.view?.tenantLookup() ?? (() => '');
+  }
+
   leavesPage(...[tree, path, page]: Parameters<LeafPages['leavesPage']>): Leaf[] {
     const key = `${page.limit} ${path}//${page.after ?? ''}`;
     const known = this.shared.pages.get(key);

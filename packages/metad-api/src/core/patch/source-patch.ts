@@ -6,7 +6,7 @@ import type { Access } from '../view/access.ts';
 import { Difference, PATCH_LIMITS, type Source } from '../view/difference.ts';
 import type { Entitlement } from '../view/entitlements.ts';
 import { belowSelf, findMapped, type MappedPath, SELF } from '../view/mapping.ts';
-import { describeRules } from '../view/rule-keys.ts';
+import { describeAccess } from '../view/rule-keys.ts';
 import type { ChangeFeed } from '../wait/change-feed.ts';
 import { renderEdits } from './patch-answer.ts';
 import { OVERHEAD, type SharedChanges, type SharedPages, type SourcePatch } from './shared-reads.ts';
@@ -41,7 +41,7 @@ export function sourcePatchOf(part: Part, reading: Reading): SourcePatch | null 
   const changes = changesOf(part, reading);
   const { id, leaves, hasPatchOfRules } = changes;
   const keyOfRules = (): string =>
-    id + JSON.stringify(part.targets.map((target) => describeRules(access.match(target))));
+    id + JSON.stringify(part.targets.map((target) => describeAccess(access, target)));
   const ofRules = hasPatchOfRules ? shared.patches.get(keyOfRules()) : undefined;
   if (ofRules !== undefined) return ofRules;
   const hidden: number[] = [];
@@ -81,12 +81,14 @@ function changesOf(part: Part, { access, since, feed, pages: { shared } }: Readi
   const searched: string[] = [];
   // This runs for each client, and `flatMap` is slow.
   for (const target of targets) for (const path of access.searchPaths(target)) searched.push(path);
-  const key = JSON.stringify([since, below, hidesSelf, targets, searched]);
+  let key = JSON.stringify([since, below, hidesSelf, targets, searched]);
+  for (const target of targets) key += access.fenceKeyAt(target);
   const known = shared.changes.get(key);
   if (known !== undefined) return known;
   const existed = new Map<string, boolean>();
-  feed.someLeaf(searched, since, (leaf, hasAppeared, changedAt) => {
+  feed.someLeaf(searched, since, (leaf, hasAppeared, changedAt, tenant) => {
     if (changedAt > shared.version) return true;
+    if (!access.admits(leaf, tenant)) return false;
     if (!existed.has(leaf) && !(hidesSelf && isAtOrBelow(leaf, SELF))) existed.set(leaf, !hasAppeared);
     return false;
   });

@@ -8,7 +8,7 @@ import { bootAt } from '../view/cloud-init.ts';
 import type { Entitlement } from '../view/entitlements.ts';
 import type { GuestAccess } from '../view/guest-access.ts';
 import type { MappedKey } from '../view/mapping.ts';
-import { describeRules } from '../view/rule-keys.ts';
+import { describeAccess } from '../view/rule-keys.ts';
 import { onlySourceOf } from '../view/scope.ts';
 
 /** What a read reports about its response, for the envelope and the request log. */
@@ -81,6 +81,6 @@ export function fieldKey(keys: readonly MappedKey[], position: Position, access:
 
 /** Adds strings to `texts` that describe everything that determines the visible content of these data paths. */
 function describe(targets: readonly string[], access: Access, texts: string[]): string[] {
-  for (const target of targets) texts.push(target, describeRules(access.match(target)));
+  for (const target of targets) texts.push(target, describeAccess(access, target));
   return texts;
 }

@@ -137,7 +137,7 @@ export class BranchRenderer {
   /** Returns the listing of the data at `path`. The reader that creates it leaves out its own exceptions. */
   *#listing(path: string, { exceptions }: BranchPlan, position: Position): Steps<CachedPart | null> {
     const { version, cache } = this.#context;
-    const rules = describeRules(matchBelow(this.#access.match(path), null));
+    const rules = describeRules(matchBelow(this.#access.match(path), null)) + this.#access.fenceKeyAt(path);
     // Each reader must fill the listing's holes, so only readers with similar numbers of exceptions share a listing.
     const magnitude = Math.floor(Math.log2(1 + exceptions.size / 16) / 2);
     const key = JSON.stringify(['listing', position.key, path, rules, magnitude]);

@@ -12,6 +12,11 @@ export interface MatchedRule {
   readonly index: number;
 }
 
+/** Looks up the tenant of a branch in one state; '' for none. */
+export interface TenantSource {
+  tenantLookup(): (branch: string) => string;
+}
+
 export const BY_FALLBACK = -1;
 
 export interface RuleNode {
@@ -50,12 +55,21 @@ const VISITS_PER_NAME = 8;
  * unless the fallback allows it.
  */
 export class Access {
-  readonly #root: RuleNode = createNode();
+  readonly #root: RuleNode;
   /** Allows the targets of a derived key. Every matching rule takes precedence over this fallback. */
   #fallback: RuleNode | null = null;
   #allowsAnything = false;
   /** The number of branches that a search may visit. */
   #maxVisited = MIN_VISITED;
+
+  /** Shares the compiled rules of another `Access`, or starts without rules. */
+  protected constructor(rules?: Access) {
+    this.#root = rules ? rules.#root : createNode();
+    if (rules === undefined) return;
+    this.#fallback = rules.#fallback;
+    this.#allowsAnything = rules.#allowsAnything;
+    this.#maxVisited = rules.#maxVisited;
+  }
 
   /** Compiles a rule list. A segment `*` matches exactly one name. `fallbackPaths` are allowed where no rule matches. */
   static ofRules(rules: readonly AccessRule[], fallbackPaths: readonly string[] = []): Access {
@@ -81,6 +95,21 @@ export class Access {
   /** False when no leaf can be read, whatever its path. */
   get allowsAnything(): boolean {
     return this.#allowsAnything;
+  }
+
+  /** Returns what the client may read in one state, whose tenants may hide more: see `FencedAccess`. */
+  in(_state: TenantSource): Access {
+    return this;
+  }
+
+  /** Whether the client may see a leaf of this tenant, if the rules allow it. */
+  admits(_leaf: string, _tenant?: string): boolean {
+    return true;
+  }
+
+  /** Describes for a cache key which tenants the client may see at and below a path. Empty if that does not matter. */
+  fenceKeyAt(_path: string): string {
+    return '';
   }
 
   /** Whether the client may read the leaf at a canonical path. */

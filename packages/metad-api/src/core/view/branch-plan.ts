@@ -5,7 +5,7 @@ import { Layers, type Shape } from './layers.ts';
 import { LAST_CHARACTER, type LeafPages, LeafReader, METADATA_LIMITS } from './leaf-reader.ts';
 import { keysByName, type MappedKey, type MappedSource } from './mapping.ts';
 import { nameBelow } from './readable-leaves.ts';
-import { describeRules } from './rule-keys.ts';
+import { describeAccess } from './rule-keys.ts';
 
 /**
  * One object of a response: the data of its targets, and mapping keys that replace children of the same name. A group of
@@ -101,7 +101,7 @@ class RememberedLayers extends Layers {
   }
 
   override shapeAt(path: string): Steps<Shape> {
-    const key = JSON.stringify(['shape', path, describeRules(this.#parts.access.match(path))]);
+    const key = JSON.stringify(['shape', path, describeAccess(this.#parts.access, path)]);
     return this.#parts.remember(key, path, super.shapeAt(path)) as Steps<Shape>;
   }
 }

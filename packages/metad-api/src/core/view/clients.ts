@@ -7,6 +7,7 @@ import {
   compileEntitlement,
   type Entitlement,
   EntitlementReader,
+  fenced,
   type GrantSources,
   type OwnGrant,
   weightOf,
@@ -113,7 +114,8 @@ export class Clients {
     this.#drafts += 1;
     this.#drafted[this.#drafts % MAX_DRAFTS]?.dropDraft();
     this.#drafted[this.#drafts % MAX_DRAFTS] = client;
-    return compileEntitlement(this.#drafts, grant, derived);
+    const fence = view.hasTenants() ? sources?.fenceOf(view, client.name ?? '', grant, derived) : null;
+    return fenced(compileEntitlement(this.#drafts, grant, derived), fence);
   }
 
   /** Charges a record for its entitlement, and for the number of its earlier ones. */

@@ -45,7 +45,7 @@ export class Difference {
   /** `pages` has the current data. The search ends when it has found more than `maxEdits`. */
   constructor(source: Source, access: Access, pages: LeafPages, maxEdits = PATCH_LIMITS.maxLeaves) {
     this.#source = source;
-    this.#access = access;
+    this.#access = access.in(pages);
     this.#pages = pages;
     this.#maxEdits = maxEdits;
     this.#reader = new LeafReader(pages, PATCH_LIMITS);
@@ -61,6 +61,7 @@ export class Difference {
     const { targets, isRoot } = this.#source;
     const layers = targets.length > 1 ? new Layers(this.#reader, this.#access, targets) : null;
     this.dependsOnOtherLeaves = layers !== null;
+    if (layers !== null && hasPassedOn(existed, this.#access)) return { isOverLimit: true };
     const removed = yield* layers === null
       ? this.#compareLeaves(existed)
       : this.#compareLayers(existed, layers);
@@ -80,7 +81,7 @@ export class Difference {
     for (const [leaf, didExist] of existed) {
       const first = this.#pages.leavesPage('data', leaf, { after: null, limit: 1 })[0];
       const path = relativeTo(leaf, this.#source.targets[0] ?? ROOT);
-      if (first?.[0] === leaf) this.#set(path, first[1]);
+      if (first?.[0] === leaf && this.#access.allows(leaf)) this.#set(path, first[1]);
       else if (didExist) removed.push(path);
       if (this.#isOverLimit) break;
       if (this.#meter.shouldYieldAfter(1)) yield;
@@ -157,6 +158,11 @@ export class Difference {
     this.edits.set(relativeTo(path, this.#source.below), value);
     this.#bytes += value?.length ?? 0;
   }
+}
+
+/** Whether a changed leaf that a client could see now belongs to another tenant. `readerBefore` would then miss it. */
+export function hasPassedOn(existed: ChangedLeaves, access: Access): boolean {
+  return access.fenceKeyAt(ROOT) !== '' && existed.keys().some((leaf) => !access.allows(leaf));
 }
 
 /** Reads the data from before the changes. The leaves that existed then have an unknown value. */

@@ -14,6 +14,7 @@ export function withEarlierLeaves(view: LeafPages, paths: readonly string[]): Le
   const inOrder = paths.toSorted(compareUtf8);
   if (inOrder.length === 0) return view;
   return {
+    tenantLookup: () => view.tenantLookup(),
     leavesPage(tree, path, page) {
       const { after, limit } = page;
       const from = Math.max(indexAfter(inOrder, path.replace(/\/?$/, '/')), indexAfter(inOrder, after ?? ''));

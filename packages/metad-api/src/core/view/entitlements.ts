@@ -1,8 +1,9 @@
 import { hash } from 'node:crypto';
 import { type Grant, networkNameOf, type StateView } from '@metad/kv-store/internal';
 import { BoundedCache } from '../bounded-cache.ts';
-import { Access } from './access.ts';
+import { Access, type TenantSource } from './access.ts';
 import type { Boot, BootViews } from './boot-views.ts';
+import { type Fence, FencedAccess } from './fence.ts';
 import { type DerivedKey, type Mapping, readMapping, withDerivedKey } from './mapping.ts';
 
 /** Everything that decides what a client sees: its access rules, its mapping and its host's boot files. Immutable. */
@@ -31,6 +32,11 @@ export interface GrantSources {
   derivedKeyOf(view: StateView, client: string): DerivedKey | undefined;
   /** Whether any client may have a derived key. */
   hasDerivedKeys(view: StateView): boolean;
+  /**
+   * Returns the fence of a client or a range with this grant. Null if the grant can lead to no other tenant. Call it only
+   * if `view.hasTenants()`.
+   */
+  fenceOf(view: StateView, client: string, grant: OwnGrant, derived?: DerivedKey): Fence | null;
   /** Returns the range that applies to a client without a host, a mapping and rules. */
   findRange(view: StateView, client: string): StoredRange | null;
 }
@@ -102,23 +108,35 @@ export class EntitlementReader {
     const ofHost = this.#sources?.ofHost(view, client) ?? null;
     if (own.rules || own.mapping || ofHost?.boot || ofHost?.derived) {
       const parts = ofHost ?? {};
-      const id = digestOf(JSON.stringify([own, parts]));
-      return this.#recent.get(id) ?? this.#compile(id, own, parts);
+      const fence = view.hasTenants() ? this.#sources?.fenceOf(view, client, own, ofHost?.derived) : null;
+      const id = digestOf(JSON.stringify([own, parts]) + (fence?.key ?? ''));
+      return this.#recent.get(id) ?? this.#compile(id, own, parts, fence);
     }
     const range = ofHost === null ? this.#sources?.findRange(view, client) : null;
     if (!range) return NO_ENTITLEMENT;
-    const id = digestOf(range.name + range.grant);
-    return this.#recent.get(id) ?? this.#compile(id, parseGrant(range.grant), { range: range.name });
+    const fence = view.hasTenants()
+      ? this.#sources?.fenceOf(view, range.name, parseGrant(range.grant))
+      : null;
+    const id = digestOf(range.name + range.grant + (fence?.key ?? ''));
+    return this.#recent.get(id) ?? this.#compile(id, parseGrant(range.grant), { range: range.name }, fence);
   }
 
-  #compile(id: string, grant: OwnGrant, parts: Pick<Entitlement, 'range' | 'boot' | 'derived'>): Entitlement {
+  #compile(
+    id: string,
+    grant: OwnGrant,
+    parts: Pick<Entitlement, 'range' | 'boot' | 'derived'>,
+    fence?: Fence | null,
+  ): Entitlement {
     const accessOf: typeof Access.ofRules = (rules, fallbackPaths) => {
       const key = JSON.stringify([rules, fallbackPaths]);
       const access = this.#recentRules.get(key) ?? Access.ofRules(rules, fallbackPaths);
       this.#recentRules.set(key, access, weightOf({ rules, mapping: null }, MAX_RECENT));
       return access;
     };
-    const entitlement = { ...compileEntitlement(id, grant, parts.derived, accessOf), ...parts };
+    const entitlement = fenced(
+      { ...compileEntitlement(id, grant, parts.derived, accessOf), ...parts },
+      fence,
+    );
     this.#recent.set(id, entitlement, weightOf(grant, MAX_RECENT));
     return entitlement;
   }
@@ -133,7 +151,18 @@ function parseGrant(text: string): OwnGrant {
   return { rules, mapping: readMapping('', mapping) };
 }
 
-/** Compiles an entitlement without boot files. */
+export function fenced(entitlement: Entitlement, fence: Fence | null | undefined): Entitlement {
+  const { access } = entitlement;
+  return fence && access ? { ...entitlement, access: new FencedAccess(access, fence) } : entitlement;
+}
+
+/** Returns an entitlement whose `access` knows the tenants of one state. It is valid only as long as that state. */
+export function entitlementIn(state: TenantSource, entitlement: Entitlement): Entitlement {
+  const access = entitlement.access?.in(state) ?? null;
+  return access === entitlement.access ? entitlement : { ...entitlement, access };
+}
+
+/** Compiles an entitlement without boot files and without a fence. */
 export function compileEntitlement(
   id: Entitlement['id'],
   { rules, mapping: own }: OwnGrant,

@@ -13,7 +13,7 @@ export interface ReadLimits {
 
 export const METADATA_LIMITS: ReadLimits = { maxLeaves: 500_000, maxBytes: 64 * 1024 * 1024 };
 
-export type LeafPages = Pick<StateView, 'leavesPage'>;
+export type LeafPages = Pick<StateView, 'leavesPage' | 'tenantLookup'>;
 
 /** Which leaves to read, and their names in the response. */
 interface Source {
@@ -50,6 +50,7 @@ export class LeafReader {
   readonly #meter = new StepMeter();
   #leaves = 0;
   #bytes = 0;
+  #lookups = 0;
   #isOverLimit = false;
 
   /** Leaves in `without` are ignored, as if they did not exist. */
@@ -57,6 +58,15 @@ export class LeafReader {
     this.#view = view;
     this.#limits = limits;
     this.#without = without;
+  }
+
+  /** Each lookup is a few queries, so it counts against the step. */
+  tenantLookup(): (branch: string) => string {
+    const lookup = this.#view.tenantLookup();
+    return (branch) => {
+      this.#lookups += 1;
+      return lookup(branch);
+    };
   }
 
   /** Whether a limit was exceeded. The result then contains only the leaves within the limits. */
@@ -103,7 +113,11 @@ export class LeafReader {
         if (!this.#countValue(value)) break;
         taken.push([as === null ? leaf : as + leaf.slice(start), value]);
       }
-      const isStepFull = this.#meter.shouldYieldAfter(QUERY_COST + page.length, characters);
+      const isStepFull = this.#meter.shouldYieldAfter(
+        QUERY_COST * (1 + this.#lookups) + page.length,
+        characters,
+      );
+      this.#lookups = 0;
       if (isStepFull || this.#leaves > (this.#limits.yieldsAfter ?? Number.POSITIVE_INFINITY)) yield;
       if (isFound || page.length < limit) return taken;
       const last = page.at(-1)?.[0] ?? path;
@@ -143,8 +157,9 @@ export function describeLimits({ maxLeaves, maxBytes }: ReadLimits): string {
 }
 
 /** Wraps a view, so that its pages of leaves contain the hidden values too. */
-export function withHidden(view: Pick<StateView, 'value' | 'values'>): LeafPages {
+export function withHidden(view: Pick<StateView, 'value' | 'values' | 'tenantLookup'>): LeafPages {
   return {
+    tenantLookup: () => view.tenantLookup(),
     leavesPage(tree, path, { after, limit }) {
       const valueAtPath = after === null ? view.value(tree, path) : undefined;
       const start = path === ROOT ? ROOT : `${path}/`;

@@ -25,13 +25,17 @@ export interface DataSource {
   readonly until?: (path: string) => boolean;
 }
 
-/** Returns the readable leaves, sorted by path. Reads only branches where something can be readable. */
+/**
+ * Returns the readable leaves, sorted by path. Reads only branches where something can be readable.
+ * The data of other tenants are hidden here, in the same transaction.
+ */
 export function* readableLeaves(
   reader: LeafReader,
-  access: Access | null,
+  rules: Access | null,
   { path, as, except, until }: DataSource,
 ): Steps<readonly Leaf[]> {
-  if (access === null) return [];
+  if (rules === null) return [];
+  const access = rules.in(reader);
   const parts: Leaf[][] = [];
   const isLeftOut = (leaf: string): boolean => except?.names.has(nameBelow(leaf, except.parent)) === true;
   for (const searched of access.searchPaths(path)) {

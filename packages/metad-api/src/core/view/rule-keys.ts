@@ -1,15 +1,17 @@
 import { hash } from 'node:crypto';
-import { commonModeOf, type Match, type RuleNode } from './access.ts';
+import { type Access, commonModeOf, type Match, type RuleNode } from './access.ts';
 
 /** A longer description of a node is replaced by its digest, so that cache keys stay short. */
 const MAX_TEXT_LENGTH = 128;
 
 const digests = new WeakMap<RuleNode, string>();
 
-/**
- * Describes the rules at and below a path as a text, for cache keys. Clients with equal texts may read the same leaves
- * there. The text starts with `+` or `-`.
- */
+/** Describes an access at and below a path, for cache keys. Clients with equal texts may read the same leaves there. */
+export function describeAccess(access: Access, path: string): string {
+  return describeRules(access.match(path)) + access.fenceKeyAt(path);
+}
+
+/** Like `describeAccess`, without the tenants. The text starts with `+` or `-`. */
 export function describeRules(match: Match): string {
   let text = match.rule?.allows ? '+' : '-';
   if (commonModeOf(match) === null)

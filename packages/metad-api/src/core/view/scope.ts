@@ -17,10 +17,10 @@ export interface QueryScope {
    * The parts of the response that are merged from layers: several targets of one mapping key, of which later ones win.
    */
   readonly layered: readonly MappedSource[];
-  /** Whether the response would show a leaf at `path`, apart from the parts that are merged from layers. */
-  shows(path: string): boolean;
+  /** Whether the response would show a leaf of this tenant at `path`, apart from the parts that are merged from layers. */
+  shows(path: string, tenant?: string): boolean;
   /** Whether the leaf is readable and in a layer. Then the other layers decide whether its change is visible. */
-  merges(path: string): boolean;
+  merges(path: string, tenant?: string): boolean;
 }
 
 const NOTHING: QueryScope = {
@@ -70,15 +70,17 @@ class DataScope implements QueryScope {
     return this.#sources.filter(isLayered);
   }
 
-  shows(leaf: string): boolean {
+  shows(leaf: string, tenant?: string): boolean {
     let isRead = this.#isMappedRoot && !isAtOrBelow(leaf, SELF);
     for (const source of this.#sources) isRead ||= !isLayered(source) && isIn(leaf, source);
-    return isRead && this.#access.allows(leaf);
+    return isRead && this.#access.allows(leaf) && this.#access.admits(leaf, tenant);
   }
 
-  merges(leaf: string): boolean {
+  merges(leaf: string, tenant?: string): boolean {
     return (
-      this.#sources.some((source) => isLayered(source) && isIn(leaf, source)) && this.#access.allows(leaf)
+      this.#sources.some((source) => isLayered(source) && isIn(leaf, source)) &&
+      this.#access.allows(leaf) &&
+      this.#access.admits(leaf, tenant)
     );
   }
 }

@@ -4,7 +4,12 @@ import { firstIndexWhere } from '../sort.ts';
 
 type DataChange = Extract<Change, { type: 'data' }>;
 
-export type LeafVisitor = (leaf: string, hasAppeared: boolean, changedAt: Version) => boolean;
+export type LeafVisitor = (
+  leaf: string,
+  hasAppeared: boolean,
+  changedAt: Version,
+  tenant?: string,
+) => boolean;
 
 /** A change with more leaves gets an index when it is first searched. */
 const MAX_SCANNED_LEAVES = 16;
@@ -14,16 +19,16 @@ const indexes = new WeakMap<DataChange, readonly number[]>();
 
 /** Whether `matches` returns true for a changed leaf at or below `path`. One write may have leaves for thousands of clients. */
 export function someLeafAt(change: DataChange, path: string, matches: LeafVisitor): boolean {
-  const { paths, appeared, version } = change;
+  const { paths, appeared, version, tenant } = change;
   if (paths.length <= MAX_SCANNED_LEAVES)
-    return paths.some((leaf, i) => isAtOrBelow(leaf, path) && matches(leaf, i < appeared, version));
+    return paths.some((leaf, i) => isAtOrBelow(leaf, path) && matches(leaf, i < appeared, version, tenant));
   const index = indexes.get(change) ?? indexOf(change);
   const start = keyOf(path);
   for (let at = firstIndexWhere(index, (i) => keyOf(paths[i] ?? '') >= start); at < index.length; at += 1) {
     const i = index[at] ?? 0;
     const leaf = paths[i] ?? '';
     if (!isAtOrBelow(leaf, path)) break;
-    if (matches(leaf, i < appeared, version)) return true;
+    if (matches(leaf, i < appeared, version, tenant)) return true;
   }
   return false;
 }

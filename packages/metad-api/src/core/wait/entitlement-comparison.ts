@@ -4,7 +4,7 @@ import { isSameResult, type ReadResult } from '../render/read-result.ts';
 import { finishWithin, MAX_STEP_LEAVES, MAX_STEPS_AT_ONCE } from '../steps.ts';
 import type { BootViews } from '../view/boot-views.ts';
 import { bootAt } from '../view/cloud-init.ts';
-import { type ChangedLeaves, Difference, readerBefore } from '../view/difference.ts';
+import { type ChangedLeaves, Difference, hasPassedOn, readerBefore } from '../view/difference.ts';
 import type { Entitlement } from '../view/entitlements.ts';
 import { type LeafPages, LeafReader, METADATA_LIMITS } from '../view/leaf-reader.ts';
 import { readMetadataAtOnce } from '../view/metadata-read.ts';
@@ -38,7 +38,7 @@ export interface DataChanges {
   someLeaf(
     interests: readonly string[],
     since: Version,
-    isSeen: (leaf: string, hasAppeared: boolean) => boolean,
+    isSeen: (leaf: string, hasAppeared: boolean, tenant?: string) => boolean,
   ): boolean;
 }
 
@@ -46,7 +46,8 @@ export interface DataChanges {
 export function publishedChanges(feed: ChangeFeed, version: Version): DataChanges {
   return {
     isAhead: version > feed.publishedVersion,
-    someLeaf: (interests, since, isSeen) => feed.someLeaf(interests, since, isSeen),
+    someLeaf: (interests, since, isSeen) =>
+      feed.someLeaf(interests, since, (leaf, hasAppeared, _, tenant) => isSeen(leaf, hasAppeared, tenant)),
   };
 }
 
@@ -116,12 +117,12 @@ export class EntitlementComparison {
   #changedLeaves({ path, since, before, after }: ViewPair, scope: QueryScope): ChangedLeaves | null {
     const existed = new Map<string, boolean>();
     const scopeNow = before === after ? scope : scopeOf(after, path);
-    const isSeen = (leaf: string, hasAppeared: boolean): boolean => {
+    const isSeen = (leaf: string, hasAppeared: boolean, tenant?: string): boolean => {
       this.count(1);
-      const isShown = scope.shows(leaf);
-      if (!isShown && !scope.merges(leaf)) return false;
+      const isShown = scope.shows(leaf, tenant);
+      if (!isShown && !scope.merges(leaf, tenant)) return false;
       if (!existed.has(leaf)) existed.set(leaf, !hasAppeared);
-      return isShown ? existed.get(leaf) || scopeNow.shows(leaf) : existed.size > MAX_LAYER_CHANGES;
+      return isShown ? existed.get(leaf) || scopeNow.shows(leaf, tenant) : existed.size > MAX_LAYER_CHANGES;
     };
     return this.#changes.someLeaf(scope.interests, since, isSeen) ? null : existed;
   }
@@ -150,6 +151,7 @@ export class EntitlementComparison {
 
   #compareAnswers({ path, before, after }: ViewPair, existed: ChangedLeaves): ComparisonResult {
     if (mappingPart(before, path) !== mappingPart(after, path)) return 'changed';
+    if (before.access && hasPassedOn(existed, before.access.in(this.#view))) return 'changed';
     const oldResult = this.#read(readerBefore(this.#view, existed, METADATA_LIMITS), before, path);
     const newResult = oldResult && this.#read(new LeafReader(this.#view, METADATA_LIMITS), after, path);
     // A result too large for one turn is considered different. An unnecessary response is harmless.

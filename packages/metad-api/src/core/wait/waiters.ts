@@ -256,7 +256,7 @@ export class Waiters {
       if (change.type !== 'reset') this.#checkedVersion = change.version - 1;
       switch (change.type) {
         case 'data':
-          for (const path of change.paths) this.#onDataChange(path, change.version);
+          for (const path of change.paths) this.#onDataChange(path, change.version, change.tenant);
           break;
         case 'mapping':
         case 'rules':
@@ -278,8 +278,8 @@ export class Waiters {
     this.#startDeciding();
   }
 
-  #onDataChange(path: string, changed: Version): void {
-    this.#index.eachShown(path, (watch, mayBeShadowed) => {
+  #onDataChange(path: string, changed: Version, tenant: string | undefined): void {
+    this.#index.eachShown(path, tenant, (watch, mayBeShadowed) => {
       if (changed <= watch.since) return;
       if (mayBeShadowed) this.#markUndecided(watch, version(changed - 1));
       else this.#endAsChanged(watch);

@@ -88,13 +88,18 @@ export class WatchIndex {
    * (the merged targets of a mapping key). In a layer, the leaf may be shadowed by a later layer. `visit` may pause
    * the watch.
    */
-  eachShown(path: string, visit: (watch: Watch, mayBeShadowed: boolean) => void): void {
+  eachShown(
+    path: string,
+    tenant: string | undefined,
+    visit: (watch: Watch, mayBeShadowed: boolean) => void,
+  ): void {
     if (this.#byInterest.isEmpty) return;
     for (let ancestor: string | null = path; ancestor !== null; ancestor = parentOf(ancestor)) {
       for (const { scope, showsAll, waiting } of this.#byInterest.get(ancestor)) {
         if (waiting === null) continue;
-        const isShown = showsAll || scope.shows(path);
-        if (isShown || scope.merges(path)) for (const watch of itemsOf(waiting)) visit(watch, !isShown);
+        const isShown = showsAll || scope.shows(path, tenant);
+        if (isShown || scope.merges(path, tenant))
+          for (const watch of itemsOf(waiting)) visit(watch, !isShown);
       }
     }
   }

@@ -29,7 +29,7 @@ const LAST_CHARACTER = '\u{10ffff}';
 
 /** Lists the names directly below a path, with a slash after a branch. Each costs one seek, whatever is below it. */
 export function* readNames(
-  view: Pick<StateView, 'leavesPage'>,
+  view: Pick<StateView, 'leavesPage' | 'tenantLookup'>,
   { path, after, limit }: PageRequest,
   prefix: string,
 ): Steps<ResultPage<string>> {
@@ -100,7 +100,7 @@ export function* readHidden(
  * number of steps, even without a match.
  */
 export function* search(
-  view: Pick<StateView, 'leavesPage'>,
+  view: Pick<StateView, 'leavesPage' | 'tenantLookup'>,
   { path, after, limit }: PageRequest,
   text: string,
 ): Steps<ResultPage<Leaf>> {

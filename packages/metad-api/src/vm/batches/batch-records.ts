@@ -17,6 +17,7 @@ import {
   type OperationItem,
   PATCH_ELSEWHERE,
 } from '../../extensions/batches/batch-route.ts';
+import { exposureOperation } from '../exposures/exposure-routes.ts';
 import { addressCommand, putHost } from '../hosts/routes/host-commands.ts';
 import { putProfile } from '../profiles/profile-commands.ts';
 import { rangeOperation } from '../ranges/range-routes.ts';
@@ -26,7 +27,7 @@ const BINDING = z.strictObject({ takeOver: z.boolean().default(false) } satisfie
 >);
 
 export const BATCH_RECORDS: BatchRecords = {
-  tops: ['/v1/hosts', '/v1/profiles', '/v1/ranges'],
+  tops: ['/v1/hosts', '/v1/profiles', '/v1/ranges', '/v1/exposures'],
   readOperation: recordOperation,
   locate(tree, path) {
     if (tree === 'range') {
@@ -57,6 +58,7 @@ function* recordOperation(item: OperationItem, path: string, context: BatchConte
     return addressCommand(name, rest.slice(1).join('/'), item.delete === undefined ? how : null);
   }
   if (item.delete === undefined && value === undefined) return refuse(NO_VALUE);
+  if (route === 'exposures') return exposureOperation([name, ...rest].join('/'), value);
   if (route === 'ranges')
     return yield* rangeOperation([name, ...rest].join('/'), value, context, context.size);
   if (route === 'profiles') {

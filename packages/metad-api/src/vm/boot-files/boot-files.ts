@@ -28,14 +28,21 @@ export const BOOT_VIEWS: BootViews = {
   },
 };
 
-/** Reads the `Boot` of a host; null if neither the host nor its profiles have boot files. `client` is one of its addresses. */
+/**
+ * Reads the `Boot` of a host; null if neither the host nor its profiles have boot files. `client` is one of its addresses,
+ * and `profiles` are its `servedProfiles`.
+ */
 export function bootOf(
   registry: Pick<RegistryView, 'files' | 'merges'>,
-  { name, host }: { readonly name: string; readonly host: HostRecord },
+  {
+    name,
+    host,
+    profiles,
+  }: { readonly name: string; readonly host: HostRecord; readonly profiles: HostRecord['profiles'] },
   client: string,
 ): (Boot & HostFacts) | null {
   const files = winningFiles(
-    fileOwnersOf(name, host.profiles),
+    fileOwnersOf(name, profiles),
     (owner) => registry.files(owner),
     (owner) => registry.merges(owner),
   );

@@ -1,7 +1,7 @@
 import { createRoute } from '@hono/zod-openapi';
 import type { Leaf } from '@metad/kv-store';
 import { canonicalPath, networkNameOf, type StateView } from '@metad/kv-store/internal';
-import { PROFILE_KEY } from '@metad/kv-store/internal/vm';
+import { PROFILE_KEY, type Tenants } from '@metad/kv-store/internal/vm';
 import { assert, unreachable } from '@metad/raft-core';
 import { z } from 'zod';
 import type { ExplainedBranch, ExplainedLeaf, Explanation, Refusal } from '../../client/documents.ts';
@@ -26,11 +26,13 @@ import { needs, queryOf, REST, response, type ShapeOf } from '../../core/routing
 import type { Steps } from '../../core/steps.ts';
 import { BY_FALLBACK } from '../../core/view/access.ts';
 import { bootAt } from '../../core/view/cloud-init.ts';
-import type { Entitlement } from '../../core/view/entitlements.ts';
+import { type Entitlement, entitlementIn } from '../../core/view/entitlements.ts';
+import { BY_TENANT } from '../../core/view/fence.ts';
 import { LeafReader, METADATA_LIMITS } from '../../core/view/leaf-reader.ts';
 import { FAVICON } from '../../core/view/mapping.ts';
 import { readMetadata } from '../../core/view/metadata-read.ts';
 import { BOOT_VIEWS, profileFilesOf, readBootFile } from '../boot-files/boot-files.ts';
+import { EXPOSED_PATHS } from '../exposures/exposure-routes.ts';
 import { HOST } from '../hosts/routes/host-documents.ts';
 import { explainMissingBoot } from '../request-log/reasons.ts';
 import type { SessionRouteParts } from '../sessions/session-parts.ts';
@@ -69,6 +71,8 @@ const EXPLANATION = z
     host: z.string().nullable(),
     network: z.string(),
     range: z.string().nullable(),
+    tenant: z.string().optional(),
+    exposed: EXPOSED_PATHS.optional(),
     bootFiles: z.array(z.string()).optional(),
     profileFiles: HOST.shape.profileFiles,
     path: z.string(),
@@ -181,9 +185,10 @@ function clientOf({ ip }: z.output<typeof CLIENT_QUERY>): string {
 /** Builds the response of `/v1/explain`. */
 function* report(
   view: StateView,
-  entitlement: Entitlement,
+  stored: Entitlement,
   { client, path, limit, refusals }: ExplainRequest,
 ): Steps<Checked<Document>> {
+  const entitlement = entitlementIn(view, stored);
   const listed = new LeafReader(view, { maxLeaves: limit, maxBytes: MAX_LISTED_BYTES });
   const readers = { reader: listed, searcher: new LeafReader(view, METADATA_LIMITS) };
   const { branches, truncated } = yield* explain(readers, entitlement, { path, maxBranches: limit });
@@ -194,12 +199,16 @@ function* report(
   const host = view.registry().binding(client)?.host ?? null;
   const isKnown = host !== null || entitlement.access !== null;
   const isMissing = isKnown && answer instanceof Map && answer.get('status') === STATUS_OF.notFound;
+  const [tenants, reader] = [view.registry().tenants(), range ?? view.registry().readerOf(client)];
+  const [tenant, exposed] = [tenants.ofReader(reader), tenants.exposedTo(reader)];
   const document = record({
     version: view.version(),
     ip: client,
     host,
     network: networkNameOf(client),
     range,
+    ...(tenant !== '' && { tenant }),
+    ...(Object.keys(exposed).length > 0 && { exposed: record(exposed) }),
     ...(boot && {
       bootFiles: [...new Set(boot.files.map(({ name }) => name))],
       ...profileFilesOf(boot.files),
@@ -207,7 +216,7 @@ function* report(
     path,
     rules: rules?.length ?? null,
     mapping: entitlement.mapping?.length ?? null,
-    branches: branches.map((branch) => branchDocument(branch, entitlement)),
+    branches: branches.map((branch) => branchDocument(branch, entitlement, tenants)),
     truncated,
     refusals: [...refusals, ...(isMissing ? bootRefusal(entitlement, path) : [])].map((refusal) =>
       record({ ...refusal }),
@@ -242,19 +251,32 @@ function* preview(
   return reader.isOverLimit ? TOO_LARGE : previewDocument(found, limit);
 }
 
-function branchDocument({ path, data, mapped, leaves }: Branch, entitlement: Entitlement): Document {
+function branchDocument(
+  { path, data, mapped, leaves }: Branch,
+  entitlement: Entitlement,
+  tenants: Tenants,
+): Document {
   const mapping = mapped === null ? {} : { key: mapped.key, target: mapped.target };
   return record({
     path,
     data,
     ...mapping,
     ...(mapped !== null && mapped.targets.length > 1 ? { layer: mapped.layer } : {}),
-    leaves: leaves.map((leaf) => leafDocument(leaf, entitlement)),
+    leaves: leaves.map((leaf) => leafDocument(leaf, entitlement, tenants)),
   });
 }
 
-function leafDocument(leaf: LeafVisibility, entitlement: Entitlement): Document {
-  const { path, data, visible } = leaf;
+function leafDocument(leaf: LeafVisibility, entitlement: Entitlement, tenants: Tenants): Document {
+  const { path, data, visible, ruling } = leaf;
+  if (ruling?.index === BY_TENANT) {
+    const tenant = JSON.stringify(tenants.ofBranch(ruling.path));
+    return record({
+      path,
+      data,
+      visible,
+      reason: `it belongs to the tenant ${tenant}, and is not exposed to this client`,
+    });
+  }
   return record({ path, data, visible, ...reason(leaf, entitlement) });
 }
 

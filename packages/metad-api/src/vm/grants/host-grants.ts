@@ -2,6 +2,7 @@ import { PROFILE_KEY, PROFILES, profilePathOf } from '@metad/kv-store/internal/v
 import type { GrantSources } from '../../core/view/entitlements.ts';
 import type { DerivedKey } from '../../core/view/mapping.ts';
 import { BOOT_VIEWS, bootOf } from '../boot-files/boot-files.ts';
+import { fenceOf } from '../exposures/tenant-fence.ts';
 import { findRange } from '../ranges/find-range.ts';
 
 /** What hosts, their profiles and ranges add to the entitlements of clients. */
@@ -12,12 +13,17 @@ export const HOST_GRANTS: GrantSources = {
     const name = registry.binding(client)?.host;
     if (name === undefined) return null;
     const host = registry.host(name);
-    const boot = host && bootOf(registry, { name, host }, client);
+    const profiles =
+      host?.profiles && view.hasTenants()
+        ? registry.tenants().servedProfiles(name, host.profiles)
+        : host?.profiles;
+    const boot = host && bootOf(registry, { name, host, profiles }, client);
     const derived = profileKeyOf(host?.profiles);
     return { ...(boot && { boot }), ...(derived && { derived }) };
   },
   derivedKeyOf: (view, client) => profileKeyOf(view.registry().profilesOf(client)),
   hasDerivedKeys: (view) => view.registry().names('user', { limit: 1 }).length > 0,
+  fenceOf,
   findRange: (view, client) => findRange(view.registry(), client),
 };
 

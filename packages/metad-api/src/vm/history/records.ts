@@ -52,6 +52,8 @@ const TREE_OF: Readonly<Record<RecordKind, HistoryTree>> = {
   range: 'range',
   network: 'network',
   profile: 'profile',
+  tenant: 'host',
+  exposure: 'host',
 };
 
 function select(tree: HistoryTree | undefined, path: string): Checked<RecordScope> {
@@ -96,7 +98,10 @@ function recordDocument(kind: RecordKind, text: string): Document {
       return record({ size: bytes.length, sha256: hash('sha256', bytes) });
     }
     case 'session':
+    case 'tenant':
       return text;
+    case 'exposure':
+      return record(JSON.parse(text).paths);
     case 'range':
       return record(grantDocument(JSON.parse(text)));
     case 'network':

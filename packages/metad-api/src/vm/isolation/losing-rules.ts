@@ -1,8 +1,10 @@
-import type { AccessRule, Operations } from '@metad/kv-store';
+import type { AccessRule, ContentCommand, Operations } from '@metad/kv-store';
+import type { StateView } from '@metad/kv-store/internal';
 import { ALLOW, FORBID } from '@metad/kv-store/internal/portable';
 import { badRequest, type Problem } from '../../core/http/problem.ts';
 import { quote } from '../../core/render/quote.ts';
 import { Access, overruledPart } from '../../core/view/access.ts';
+import type { ChangeFeed } from '../../core/wait/change-feed.ts';
 
 /**
  * A forbidding rule with a wildcard that an allowing rule overrules for some paths, because an exact name beats `*`.
@@ -25,7 +27,10 @@ type RuleList = readonly [owner: string, rules: readonly AccessRule[], at?: numb
 const MAX_COMPARISONS = 50_000;
 
 /** Yields each pair of rules once, with its first owner. */
-export function* findLosingRules(lists: Iterable<RuleList>): Iterable<LosingRule> {
+export function* findLosingRules(
+  lists: Iterable<RuleList>,
+  isWanted = (_: LosingRule) => true,
+): Iterable<LosingRule> {
   const seen = new Set<string>();
   let comparisonsLeft = MAX_COMPARISONS;
   for (const [owner, rules, at = 0] of lists) {
@@ -43,8 +48,10 @@ export function* findLosingRules(lists: Iterable<RuleList>): Iterable<LosingRule
         // Read as a path, `part` has `*` for any name that no rule mentions. Skip it if a third rule decides there.
         const key = JSON.stringify([forbidden, allowed]);
         if (access.decidingRule(part)?.path !== allowed || seen.has(key)) continue;
+        const losing = { owner, forbidden, allowed, part, at };
+        if (!isWanted(losing)) continue;
         seen.add(key);
-        yield { owner, forbidden, allowed, part, at };
+        yield losing;
       }
     }
   }
@@ -54,10 +61,34 @@ export function describeLosingRule({ owner, forbidden, allowed, part }: LosingRu
   return `${owner} can read ${quote(part)}: the rule that forbids ${quote(forbidden)} is overridden by the rule that allows ${quote(allowed)}, because an exact name takes precedence over "*"; add a rule that forbids or allows exactly the readable path`;
 }
 
-/** Returns the refusal of the first losing rule, with the index of its operation. */
-export function refuseLosingRule(operations: Operations): [Problem, number] | null {
-  const [losing] = findLosingRules(listsIn(operations));
+/** Returns the refusal of the first losing rule that its owner does not have yet, with the index of its operation. */
+export function refuseLosingRule(
+  operations: readonly ContentCommand[],
+  feed: ChangeFeed,
+): [Problem, number] | null {
+  const isNew = (losing: LosingRule): boolean =>
+    !feed
+      .read((view) => storedRules(view, losing.owner, operations[losing.at]))
+      .some(
+        (rules) =>
+          rules.some(({ path, mode }) => path === losing.forbidden && mode === FORBID) &&
+          Access.ofRules(rules).allows(losing.part),
+      );
+  const [losing] = findLosingRules(listsIn(operations), isNew);
   return losing ? [badRequest(`with these rules, ${describeLosingRule(losing)}`), losing.at] : null;
+}
+
+/** The rule lists that an operation replaces. */
+function storedRules(
+  view: StateView,
+  owner: string,
+  operation: ContentCommand | undefined,
+): (readonly AccessRule[])[] {
+  if (operation?.type === 'setRange') return [view.registry().range(owner)?.rules ?? []];
+  if (operation?.type !== 'putHost') return [view.rules(owner) ?? []];
+  const host = view.registry().host(owner);
+  const clients = [...(host?.addresses ?? []), ...(operation.addresses ?? []), ...(operation.macs ?? [])];
+  return [host?.parked?.rules ?? [], ...clients.map((client) => view.rules(client) ?? [])];
 }
 
 export function* listsIn(operations: Operations): Iterable<RuleList> {

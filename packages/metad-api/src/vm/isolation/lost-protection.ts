@@ -5,7 +5,7 @@ import { dataPathOf, hostShownBy, nextGrant } from '@metad/kv-store/internal/vm/
 import { quote } from '../../core/render/quote.ts';
 import { parseNetwork, readNetwork } from '../networks/networks.ts';
 import { readStandardMode } from '../sessions/policy.ts';
-import { ANY, accessOf, allowedPaths } from './host-visibility.ts';
+import { ANY, accessOf, allowedPaths } from './grant-paths.ts';
 import { findLostRestriction } from './restrictions.ts';
 import type { StateAfterWrite } from './state-after-write.ts';
 

@@ -1,6 +1,6 @@
 import type { Grant } from '@metad/kv-store/internal';
 import { FORBID, isSameGrant, mappedPaths, segmentsOf } from '@metad/kv-store/internal/portable';
-import { ANY, accessOf, allowedPaths, patternOf } from './host-visibility.ts';
+import { ANY, accessOf, allowedPaths, patternOf } from './grant-paths.ts';
 
 /** Maximum pairs of a removed rule and an allowed path to compare. With more, the first removed rule is reported. */
 const MAX_PAIRS = 2000;

@@ -1,17 +1,9 @@
+import type { HostAccess } from '@metad/kv-store/internal/vm';
 import { quote } from '../../core/render/quote.ts';
-import type { Owner } from './host-visibility.ts';
-import type { Reader } from './wide-readers.ts';
 
 // Phrases that the isolation warnings share.
 
-export function describeRead(reader: Reader, host: string, owner: Owner, what = 'the host'): string {
-  return `this lets ${describeReader(reader)} read data of ${what} ${quote(host)} (${describeOwner(owner)})`;
-}
-
-export function describeReader({ name, host, network, tenant }: Reader): string {
-  if (host !== null) return `the host ${quote(host)} (${describeOwner({ networks: [network], tenant })})`;
-  return name.includes('/') ? `the range ${name}` : name;
-}
+export type Owner = Pick<HostAccess, 'networks' | 'tenant'>;
 
 export function describeOwner({ networks, tenant }: Owner): string {
   return `${describeNetworks(networks)}${tenant === '' ? '' : `, tenant ${quote(tenant)}`}`;

@@ -1,9 +1,9 @@
 import { hash, type KeyObject } from 'node:crypto';
 import type { Setting } from '@metad/kv-store';
 import { type SettingsReader, UNVERSIONED_SETTING } from '@metad/kv-store/internal';
+import { TENANT_RECORDS } from '@metad/kv-store/internal/vm';
 import type { AssignedNetwork } from '../../client/vm/gateway-assignments.ts';
 import { restoredAssignments } from './assignments.ts';
-import { TENANT_RECORDS } from './tenant-rule.ts';
 
 // A gateway proves itself with a private key that only its hypervisor has. The state has the fingerprint of the public
 // key. Keys are stored apart from the credentials, because a gateway's key gives no access to the manage API. And

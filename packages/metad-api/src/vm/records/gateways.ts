@@ -1,6 +1,6 @@
 import type { Change, Version } from '@metad/kv-store';
 import { networkNameOf, type StateView } from '@metad/kv-store/internal';
-import { PROFILE_NAME, tenantOfNetwork } from '@metad/kv-store/internal/vm';
+import { PROFILE_NAME } from '@metad/kv-store/internal/vm';
 import type { Sender } from '../../core/http/api-request.ts';
 import { addressOf, inNetwork, NETWORK_NAME } from '../../core/http/client-name.ts';
 import { canonicalAddress } from '../../core/http/ip-address.ts';
@@ -210,7 +210,10 @@ export class Gateways {
   markWithoutHost(request: Sender, nic: string, uuid = ''): string {
     const vm = { ...this.describeVm(request, nic), uuid };
     return this.#feed.read((view, version) =>
-      createMark(tenantOfVm(view, nic, vm) || tenantOfNetwork(view.registry(), networkNameOf(nic)), version),
+      createMark(
+        tenantOfVm(view, nic, vm) || view.registry().tenants().ofNetwork(networkNameOf(nic)),
+        version,
+      ),
     );
   }
 

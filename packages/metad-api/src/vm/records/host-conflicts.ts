@@ -1,5 +1,6 @@
 import { networkNameOf } from '@metad/kv-store/internal';
 import {
+  type Crossing,
   type HostConflict,
   MAX_HOST_ADDRESSES,
   MAX_HOST_CHARACTERS,
@@ -15,6 +16,10 @@ export function noSuchHost(name: string): Problem {
 
 export function noSuchProfile(name: string): Problem {
   return { reason: 'notFound', message: `no profile is called ${JSON.stringify(name)}` };
+}
+
+function describeReader(reader: string): string {
+  return /[/@:]|^[\d.]+$/.test(reader) ? reader : `the host ${JSON.stringify(reader)}`;
 }
 
 /**
@@ -105,6 +110,28 @@ export function describeConflict(
           : `${host} still has the data of a removed ${kind} of ${tenant}, so the new ${kind} would get that data unless you delete it first`;
       return advised({ reason: 'conflict', message }, 'to allow that, send "takeData": true', 'takeData');
     }
+    case 'readsTenant':
+    case 'entersTenant': {
+      const { own, at, tenant }: Crossing = JSON.parse(address);
+      const other = `${JSON.stringify(at)} of the tenant ${JSON.stringify(tenant)}`;
+      const effect =
+        cause === 'readsTenant'
+          ? `would read ${other}`
+          : `a machine in the network ${other} would read its data`;
+      const message = mayRead
+        ? `${describeReader(host)} has ${own ? `the tenant ${JSON.stringify(own)}` : 'no tenant'}, but ${effect}`
+        : 'this write would show data of one tenant to another tenant';
+      return advised(
+        { reason: 'conflict', message },
+        'to allow that, use a batch with "expose": true',
+        'exposeTenant',
+      );
+    }
+    case 'notGranted':
+      return {
+        reason: 'conflict',
+        message: `${JSON.stringify(address)} cannot be exposed to ${describeReader(host)}, because it is not a path to other hosts or profiles in its allow rules, its mapping or its profiles; use the path exactly as it is written there`,
+      };
     case 'ownProfileKey':
       return {
         reason: 'conflict',

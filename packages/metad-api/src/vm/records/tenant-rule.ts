@@ -1,16 +1,20 @@
 import type { Version } from '@metad/kv-store';
-import { networkNameOf, type StateView } from '@metad/kv-store/internal';
-import { type HostRecord, hostsWithUuid, tenantOfNetwork, type VmFacts } from '@metad/kv-store/internal/vm';
+import { networkNameOf, type StateView, TENANT_RULE_LEVEL } from '@metad/kv-store/internal';
+import {
+  dataPathOf,
+  type HostRecord,
+  hostsWithUuid,
+  TENANT_RECORDS,
+  type VmFacts,
+} from '@metad/kv-store/internal/vm';
 import type { EnrollmentRefusal } from '../../client/vm/not-enrolled.ts';
 import { addressOf } from '../../core/http/client-name.ts';
 import { createMark, type MarkContext, tenantBeforeRestore } from './tenant-mark.ts';
 
 // A VM belongs to one tenant, with all its NICs, and so does a host. Only an action on that VM or host changes its tenant.
 //
-// This file says which tenant that is, and which VM a host serves. Where a network is the only evidence,
+// This file says which tenant a VM has, and which VM a host serves. Where a network is the only evidence,
 // checks/tenant-changes.ts records the tenant before the network passes to another tenant.
-
-export const TENANT_RECORDS = 'gateway/tenant/';
 
 /** Whose NIC this was when its network changed its tenant. */
 export interface TenantRecord {
@@ -56,7 +60,7 @@ function differ(tenant: string, other: string): boolean {
 }
 
 export function isForeign(view: StateView, tenant: string, nic: string): boolean {
-  return tenant !== '' && differ(tenant, tenantOfNetwork(view.registry(), networkNameOf(nic)));
+  return tenant !== '' && differ(tenant, tenantOfNetwork(view, networkNameOf(nic)));
 }
 
 export function recordPrefixOf(nic: string): string {
@@ -71,15 +75,16 @@ export function recordOf(view: StateView, nic: string, { id }: HostRecord): Tena
   return readRecords(view, recordPrefixOf(nic)).find(({ host }) => host === id);
 }
 
-export function tenantOfHost(view: StateView, host: HostRecord): string {
+export function tenantOfNetwork(view: StateView, network: string): string {
+  return view.registry().tenants().ofNetwork(network);
+}
+
+export function tenantOfHost(view: StateView, name: string, host: HostRecord): string {
   if (host.tenant !== '') return host.tenant;
-  const registry = view.registry();
-  const evidence = [
-    ...host.addresses.map((nic) => recordOf(view, nic, host)?.tenant),
-    ...host.networks.map((network) => tenantOfNetwork(registry, network)),
-    ...(host.profiles ?? []).map((name) => registry.profile(name)?.tenant),
-  ];
-  return evidence.find(Boolean) ?? '';
+  // While nodes of 0.11.0 keep the cluster at a lower level, only the records of its NICs keep the tenant of a host.
+  const nics = view.featureLevel() < TENANT_RULE_LEVEL ? host.addresses : [];
+  const recorded = nics.map((nic) => recordOf(view, nic, host)?.tenant).find(Boolean);
+  return recorded ?? view.registry().tenants().ofBranch(dataPathOf(name));
 }
 
 /** Returns the tenant of a VM that `nic` gives no host, or '' if only the present networks of its NICs tell. */
@@ -90,7 +95,7 @@ export function tenantOfVm(view: StateView, nic: string, vm: KnownVm): string {
   return (
     record?.tenant ||
     tenantBeforeRestore(vm.markOf?.(nic), { readAt: view.version(), skipped: view.skippedVersions() }) ||
-    (vm.home ? tenantOfNetwork(view.registry(), vm.home) : '')
+    (vm.home ? tenantOfNetwork(view, vm.home) : '')
   );
 }
 
@@ -99,7 +104,7 @@ export function readHolder(view: StateView, nic: string): Holder | null {
   const row = binding && view.registry().row('host', binding.host);
   if (binding === undefined || row === undefined) return null;
   const host: HostRecord = JSON.parse(row.value);
-  const [tenant, skipped] = [tenantOfHost(view, host), view.skippedVersions()];
+  const [tenant, skipped] = [tenantOfHost(view, binding.host, host), view.skippedVersions()];
   const records = host.enrolled ? [] : readRecords(view, recordPrefixOf(nic));
   const own = records.find((one) => one.host === host.id);
   const strangers = records.filter((one) => one.host === undefined && differ(one.tenant, tenant));
@@ -152,7 +157,7 @@ export function findHostOfVm(view: StateView, nic: string, vm: KnownVm): Enrollm
       const name = registry.binding(client)?.host ?? '';
       const host = registry.host(name);
       if (host === undefined || host.enrolled) return [];
-      return isForeign(view, tenantOfHost(view, host), nic)
+      return isForeign(view, tenantOfHost(view, name, host), nic)
         ? { cause: 'otherTenant', host: name, nic: client }
         : { cause: 'vmMoved', host: name, nic };
     });

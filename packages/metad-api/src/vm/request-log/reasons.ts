@@ -5,6 +5,7 @@ import { STATUS_OF } from '../../core/http/problem.ts';
 import type { Caller } from '../../core/view/caller.ts';
 import { bootAt, isSourcePath, seedPath } from '../../core/view/cloud-init.ts';
 import type { Entitlement } from '../../core/view/entitlements.ts';
+import { BY_TENANT } from '../../core/view/fence.ts';
 import { guestAccessOf } from '../../core/view/guest-access.ts';
 import { SELF } from '../../core/view/mapping.ts';
 import { sourcesOf } from '../../core/view/scope.ts';
@@ -76,6 +77,7 @@ function explainMissingData(entitlement: Entitlement, path: string): string {
   if (first === undefined) return 'the mapping has no such key';
   const [forbiddingRuleText] = sources.flatMap((source) => {
     const rule = readableSources.includes(source) ? null : access.decidingRule(source);
+    if (rule?.index === BY_TENANT) return `${source} belongs to another tenant`;
     return rule === null ? [] : `the rule "forbid ${rule.path}" hides ${source}`;
   });
   if (readableSources.length === 0)
@@ -86,7 +88,11 @@ function explainMissingData(entitlement: Entitlement, path: string): string {
   if (seed !== path)
     return `the cloud-init seed data in ${readableSources.join(', ')} has nothing for this path`;
   const allowsAll = readableSources.every((source) => access.allowsAllBelow(source) === true);
-  const absence = `there is ${allowsAll ? 'nothing' : 'nothing that the rules allow'} at ${readableSources.join(', ')}`;
+  const isFenced = readableSources.some((source) => access.fenceKeyAt(source) !== '');
+  const allowed = isFenced
+    ? "nothing that the rules and the client's tenant allow"
+    : 'nothing that the rules allow';
+  const absence = `there is ${allowsAll ? 'nothing' : allowed} at ${readableSources.join(', ')}`;
   const forbiddenSource = sources.find((source) => !readableSources.includes(source));
   return forbiddenSource === undefined
     ? absence

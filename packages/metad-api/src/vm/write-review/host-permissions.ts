@@ -52,6 +52,8 @@ export function needsOfCommand(view: StateView, command: ContentCommand): Need[]
     case 'setNextGrant':
     case 'deleteReport':
     case 'setRange':
+    case 'setExposure':
+    case 'exposeGrants':
       return [RULES];
     case 'addReport':
     case 'enrollHost':
@@ -125,7 +127,9 @@ function needsOfRecord(view: StateView, kind: RecordKind, name: string, before: 
     if (before === null) return needsOfCommand(view, { type: 'deleteProfile', name });
     return [JSON.parse(before).merge === view.registry().profile(name)?.merge ? RULES : ADMIN];
   }
-  if (kind !== 'host') return [kind === 'range' ? RULES : ADMIN];
+  // Such a record only follows the data and the other records of its version.
+  if (kind === 'tenant' && before !== null) return [];
+  if (kind !== 'host') return [kind === 'session' || kind === 'network' ? ADMIN : RULES];
   const [present, restored]: [HostRecord | undefined, HostRecord | null] = [
     view.registry().host(name),
     JSON.parse(before ?? 'null'),

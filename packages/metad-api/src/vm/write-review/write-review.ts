@@ -1,5 +1,5 @@
-import { isUndo } from '@metad/kv-store/internal';
-import { type AccessChange, dataPathOfCondition, namesProfile } from '@metad/kv-store/internal/vm';
+import { isUndo, TENANT_RULE_LEVEL } from '@metad/kv-store/internal';
+import { type AccessChange, dataPathOfCondition } from '@metad/kv-store/internal/vm';
 import { atItem, type Checked, ok, type Problem, refuse } from '../../core/http/problem.ts';
 import type { Warning } from '../../core/http/warning-list.ts';
 import type { HostWrites } from '../../core/manage/base/host-writes.ts';
@@ -9,16 +9,14 @@ import { warningsOfFiles, warningsOfNewMacs } from '../boot-files/checks/file-wa
 import { mayJoinFiles, reviewJoins } from '../boot-files/checks/join-review.ts';
 import type { DeliveryParts } from '../delivery/delivery-parts.ts';
 import { mayAffectNextVms, warningsOfNextVms } from '../enrollment/checks/next-vms.ts';
+import { findForeignOffer } from '../enrollment/checks/offered-profiles.ts';
 import { reviewTenantChanges } from '../enrollment/checks/tenant-changes.ts';
 import type { GatewayWatch } from '../gateways/status/gateway-watch.ts';
 import { isReviewed, reviewHosts } from '../hosts/checks/host-review.ts';
 import { findTakenInstanceId } from '../hosts/checks/instance-ids.ts';
 import { warningsOfSharedHosts } from '../hosts/checks/shared-hosts.ts';
-import { ForeignGrants } from '../isolation/foreign-grants.ts';
-import { ForeignProfiles, findNewTenants, type NewTenants } from '../isolation/foreign-profiles.ts';
-import type { IsolationWarnings } from '../isolation/isolation-warnings.ts';
+import { isolationWarnings } from '../isolation/isolation-warnings.ts';
 import { refuseLosingRule } from '../isolation/losing-rules.ts';
-import type { WideReaders } from '../isolation/wide-readers.ts';
 import { describeConflict } from '../records/host-conflicts.ts';
 import { readAccessChanges } from './access-changes.ts';
 import { type BootChange, findBootChanges, mayChangeBoot, warningsOfBootedGuests } from './booted-guests.ts';
@@ -30,8 +28,6 @@ const SHOWS_MORE =
   'this lets a machine read previously forbidden data, or data of another network or tenant; an operator can check it with metadctl explain';
 
 interface ReviewParts extends DeliveryParts {
-  readonly wideReaders: WideReaders;
-  readonly isolationWarnings: IsolationWarnings;
   readonly gatewayWatch: GatewayWatch;
 }
 
@@ -81,36 +77,42 @@ async function reviewWrite(write: WriteToReview, parts: ReviewParts): Promise<Ch
   const bootChanges = operations.some(mayChangeBoot)
     ? feed.read((view) => findBootChanges(view, operations))
     : [];
-  const newTenants: NewTenants = operations.some(namesProfile)
-    ? feed.read((view) => findNewTenants(view, operations))
-    : new Map();
+  const isExposing =
+    write.plan.exposes && mayReadRules && feed.read((view) => view.featureLevel()) >= TENANT_RULE_LEVEL;
+  const reviewed = tenants.value.operations;
   return ok({
-    operations: tenants.value.operations,
+    operations: isExposing && !isUndo(reviewed) ? [...reviewed, { type: 'exposeGrants' }] : reviewed,
     async review(outcome) {
       const access =
         outcome?.type === 'applied' ? await readAccessChanges(outcome, parts) : (outcome?.access ?? []);
-      return await collectWarnings({ ...write, access, warnings, bootChanges, newTenants }, parts);
+      return await collectWarnings({ ...write, access, warnings, bootChanges }, parts);
     },
   });
 }
 
-/** Refuses a write that shows more than it appears to: through an overridden rule, or to another tenant. */
+/** Refuses a write that shows more than it appears to. The state machine refuses the grants that lead to other tenants. */
 async function findLeak({ plan, mayReadRules }: WriteToReview, parts: ReviewParts): Promise<Problem | null> {
   const { operations, items } = plan;
   // A sender that may not read rules can grant nothing, and must not learn of tenants.
   if (isUndo(operations) || !mayReadRules) return null;
-  const findForeign = async () =>
-    (await inTurns(new ForeignGrants(operations).find(parts.feed, parts.wideReaders)))[0] ?? null;
   // The original API uses overridden rules as exceptions, so its own route only warns of them.
   const isOriginal = items === undefined && operations[0]?.type === 'setRules';
-  let found = plan.isLiteral || isOriginal ? null : refuseLosingRule(operations);
-  if (found === null && !plan.exposes && (await findForeign()) !== null) {
-    // The sender may have just changed a tenant through another node.
-    const lag = await parts.freshness.passBarrier();
-    if (lag !== null) return lag;
-    found = await findForeign();
-  }
-  return found && (items === undefined ? found[0] : atItem('do', items[found[1]] ?? found[1], found[0]));
+  const [losing, at = 0] =
+    (plan.isLiteral || isOriginal ? null : refuseLosingRule(operations, parts.feed)) ?? [];
+  if (losing) return items === undefined ? losing : atItem('do', items[at] ?? at, losing);
+  const findForeign = () =>
+    parts.feed.read((view) => {
+      // Nodes of 0.11.0 keep the cluster at a level where the state machine accepts these grants.
+      const conflict =
+        view.featureLevel() < TENANT_RULE_LEVEL &&
+        !plan.exposes &&
+        view.effects().findTenantConflict(operations);
+      return conflict
+        ? describeConflict(conflict, { isUndoing: false, mayRead: true })
+        : findForeignOffer(view, operations);
+    });
+  // The sender may have just changed a tenant through another node.
+  return findForeign() && ((await parts.freshness.passBarrier()) ?? findForeign());
 }
 
 /**
@@ -122,16 +124,14 @@ async function collectWarnings(
   write: WriteToReview & {
     readonly access: readonly AccessChange[];
     readonly bootChanges: readonly BootChange[];
-    readonly newTenants: NewTenants;
   },
   parts: ReviewParts,
 ): Promise<Warning[]> {
-  const { isolationWarnings, feed } = parts;
+  const { feed } = parts;
   const { operations, access, mayReadRules } = write;
-  const isolation = access.length === 0 ? [] : await inTurns(isolationWarnings.describe(access, operations));
+  const isolation = access.length === 0 ? [] : await inTurns(isolationWarnings(access, operations, feed));
   return [
     ...(mayReadRules || isolation.length === 0 ? isolation : [SHOWS_MORE]),
-    ...(await inTurns(new ForeignProfiles(feed, write.newTenants).describe(mayReadRules ? access : []))),
     ...(mayReadRules ? warningsOfSharedHosts(operations, parts) : []),
     ...write.warnings,
     ...(await warningsOfNewMacs(operations, feed, write.identity)),

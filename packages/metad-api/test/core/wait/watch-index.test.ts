@@ -23,7 +23,7 @@ function start() {
   };
   const at = (path: string) => {
     const found: unknown[] = [];
-    index.eachShown(path, (watch) => found.push(watch.entitlement.id));
+    index.eachShown(path, undefined, (watch) => found.push(watch.entitlement.id));
     return found;
   };
   return { clients, index, queryOf, add, at };

@@ -1,11 +1,10 @@
-import { writeOf } from '@metad/kv-store';
 import { type Grant, narrowest } from '@metad/kv-store/internal/portable';
 import type { SessionMode as StoredMode } from '@metad/kv-store/internal/vm';
 import type { BOOT_FILES } from '@metad/kv-store/internal/vm/host-model';
 import * as fc from 'fast-check';
 import { expect, expectTypeOf, test } from 'vitest';
 import type { BootFile, Grant as ClientGrant, SessionMode } from '../../../src/client/index.ts';
-import { accessOf } from '../../../src/vm/isolation/host-visibility.ts';
+import { accessOf } from '../../../src/vm/isolation/grant-paths.ts';
 import { findLostRestriction } from '../../../src/vm/isolation/restrictions.ts';
 import { ManagePort } from '../../support/manage-port.ts';
 
@@ -71,30 +70,3 @@ test('the grant of a next address is checked like a mapping, and needs admin for
   expect(await (await port.withScopes({ rules: true })).status('PATCH /v1/hosts/a', { next })).toBe(403);
   expect(JSON.parse((await port.must('PATCH /v1/hosts/a', { next })).text).next).toEqual(next);
 });
-
-test.for([
-  [{ mapping: { peer: '/nodes/db' } }, true],
-  [{ mapping: { all: '/' } }, true],
-  [{ mapping: { all: ['/a', '//'] } }, true],
-  [{ rules: [{ path: '/', mode: 1 }] }, true],
-  [{ rules: [{ path: '/*/db/key', mode: 1 }] }, true],
-  [{ rules: [{ path: '/nodes/db', mode: 1 }] }, true],
-  [{ mapping: { all: '/' }, rules: [{ path: '/nodes/reader', mode: 1 }] }, false],
-  [{}, false],
-] as const)(
-  'at its first use, the index finds a reader with %j among many hosts: %s',
-  async ([members, isFound]) => {
-    const port = ManagePort.open();
-    const hosts = Array.from({ length: 300 }, (_, i) => ({
-      type: 'putHost' as const,
-      name: i === 299 ? 'reader' : `h${i}`,
-      creates: true,
-      takesOver: false,
-      addresses: [`10.${i === 299 ? 9 : 0}.${i >> 8}.${i & 255}@red`],
-    }));
-    port.node.replica.applyAll([writeOf(hosts)]);
-    await port.must('PATCH /v1/hosts/reader', members);
-    const { headers } = await port.must('PUT /v1/hosts/db', { addresses: ['10.0.0.5@blue'] });
-    expect(headers.get('x-metad-warning')?.includes('reader') ?? false).toBe(isFound);
-  },
-);

@@ -133,15 +133,6 @@ test('a key that an undo brings back is hidden, and blocks no write', async () =
   expect(await json('/self/profile/ntp')).toBe('one');
 });
 
-test('an undo warns if the name of a profile has passed to another tenant', async () => {
-  const { must } = await twoProfiles({ tenant: 'shop' });
-  const { version } = await must(`DELETE ${HOST}`);
-  await must(`DELETE ${WEB}`);
-  await must(`PUT ${WEB}`, { tenant: 'bank' });
-  const { headers } = await must('POST /v1/undo', { version, expose: true });
-  expect(headers.get('x-metad-warning')).toMatch(/web-1.*shop.*bank/);
-});
-
 test('a profile does not hide from the agent that its rules lock it out', async () => {
   const { json } = await twoProfiles({ rules: [] });
   expect(await json('/self?envelope=true')).toMatchObject({ access: 'forbidden' });
@@ -210,11 +201,6 @@ test('writes warn of what sharing does', async () => {
   const { must, get, warnings } = await twoProfiles({ tenant: 'shop' });
   const put = (target: string, value: object) => warnings({ put: target, value });
   const matching = (...patterns: RegExp[]) => patterns.map((one) => expect.stringMatching(one));
-  expect(await put(WEB, { tenant: 'bank' })).toEqual(matching(/"web-1" has the tenant "shop".*"bank"/));
-  await must(`PUT ${WEB}`, { tenant: 'shop' });
-  expect(await put('/v1/hosts/b', { addresses: [], tenant: 'bank', profiles: ['web'] })).toEqual(
-    matching(/"b" has the tenant "bank".*"web" of the tenant "shop"/),
-  );
   expect(await put(WEB, { cloudInit: { 'user-data': 'a: b' } })).toEqual(
     matching(/only at a VM's first boot/, /^user-data: /),
   );
@@ -226,17 +212,6 @@ test('writes warn of what sharing does', async () => {
   expect(await warnings(faulty, user('one'), user('two'))).toEqual(
     matching(/^"\/profiles\/faulty": user-data: /),
   );
-  for (const grant of [
-    { mapping: { a: '/profiles/web/app' } },
-    { rules: [{ path: '/profiles', mode: 1 }] },
-  ]) {
-    const foreign = matching(/has no tenant, but reads the profile "web"/);
-    expect(await put('/v1/hosts/d', { addresses: ['10.0.0.4'], ...grant })).toEqual(foreign);
-    expect(await put('/v1/ranges/10.9.0.0/24', grant)).toEqual(foreign);
-    expect(await warnings({ patch: HOST, value: grant })).not.toContainEqual(
-      expect.stringContaining('reads the profile'),
-    );
-  }
   await must('PUT /v1/data/profiles/old', { a: '1' });
   expect(await put('/v1/profiles/old', {})).toEqual(matching(/already contains data/));
   const network = 'version: 2\nethernets: {eth0: {addresses: [10.0.0.5/24]}}';
@@ -251,16 +226,6 @@ test('writes warn of what sharing does', async () => {
   expect(await put('/v1/hosts/c', { addresses: [], profiles: ['base'], cloudInit })).toEqual(clash);
   await must(`PATCH ${HOST}`, { cloudInit });
   expect((await get(HOST)).warnings).toEqual(clash);
-});
-
-test('a rule for all profiles warns of a foreign one among many', async () => {
-  const { must, warnings } = await twoProfiles();
-  const many = Array.from({ length: 300 }, (_, i) => ({ put: `/v1/profiles/p${i}`, value: {} }));
-  await must('POST /v1/batch', { do: [...many, { put: '/v1/profiles/zoo', value: { tenant: 'bank' } }] });
-  const rules = [{ path: '/profiles/*/app', mode: 1 }];
-  expect(await warnings({ patch: HOST, value: { rules } })).toContainEqual(
-    expect.stringMatching(/"web-1" has no tenant, but reads the profile "zoo"/),
-  );
 });
 
 test("a host's long name is no fault of its profile", async () => {

@@ -1,9 +1,9 @@
 import { writeOf } from '@metad/kv-store';
+import { TENANT_RECORDS } from '@metad/kv-store/internal/vm';
 import { expect, test, vi } from 'vitest';
 import type { GatewayStatusList } from '../../../src/client/vm/managed-gateways.ts';
 import { WARNING_HEADER } from '../../../src/core/http/headers.ts';
 import { gatewayFlag, restoredGatewayKeys } from '../../../src/vm/records/gateway-keys.ts';
-import { TENANT_RECORDS } from '../../../src/vm/records/tenant-rule.ts';
 import { EnrollingCluster, hostIn, nicOf, reportOf, vmOf } from '../../support/enrolling-cluster.ts';
 
 const NETWORK = '/v1/networks/red';

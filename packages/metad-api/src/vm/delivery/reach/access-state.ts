@@ -8,6 +8,8 @@ import {
   type HostRecord,
   ownerMerges,
   profileNameOf,
+  type TenantRecordKind,
+  Tenants,
   winningFiles,
 } from '@metad/kv-store/internal/vm';
 import { addressOf, inNetwork } from '../../../core/http/client-name.ts';
@@ -15,6 +17,7 @@ import { prefixLengthOf } from '../../../core/http/prefix-set.ts';
 import { QUERY_COST, type Steps } from '../../../core/steps.ts';
 import { findRange } from '../../ranges/find-range.ts';
 import { readPolicy, type SessionPolicy } from '../../sessions/policy.ts';
+import type { ReaderAt } from '../readers/candidates.ts';
 import { Admission } from '../scan/admission.ts';
 import type { Scan } from '../scan/scans.ts';
 
@@ -25,6 +28,7 @@ import type { Scan } from '../scan/scans.ts';
 export interface GrantSource extends Pick<HostRecord, 'profiles'> {
   readonly grant: Grant;
   readonly range?: string;
+  readonly reader?: ReaderAt;
 }
 
 export interface BeforeAndAfter {
@@ -45,6 +49,8 @@ export class AccessState {
   readonly changedInstances = new Map<string, string>();
   /** The names of the profiles whose records or boot files the preview changes. */
   readonly changedProfiles = new Set<string>();
+  /** Null if the cluster has no tenants. */
+  readonly tenants: Tenants | null;
   readonly #view: StateView;
   /** The rows that the preview changes, by kind and name. Null: the row is removed. */
   readonly #records = new Map<string, string | null>();
@@ -56,6 +62,7 @@ export class AccessState {
     this.#view = view;
     this.policy = policy;
     this.admission = new Admission(this);
+    this.tenants = view.hasTenants() ? new Tenants((kind, name) => this.record(kind, name)) : null;
   }
 
   static *beforeAndAfter({ view, meter }: Scan, preview: Preview): Steps<BeforeAndAfter> {
@@ -64,7 +71,13 @@ export class AccessState {
     const { sessionSettings } = preview;
     const after = new AccessState(view, sessionSettings ? policyIn(sessionSettings) : before.policy);
     for (const { kind, path, after: text } of preview.changes) {
-      if (kind === 'host' || kind === 'file' || kind === 'profile')
+      if (
+        kind === 'host' ||
+        kind === 'file' ||
+        kind === 'profile' ||
+        kind === 'tenant' ||
+        kind === 'exposure'
+      )
         after.#records.set(`${kind} ${path}`, text);
       if (kind === 'file') after.#noteFile(path);
       if (kind === 'profile') after.changedProfiles.add(path);
@@ -82,6 +95,14 @@ export class AccessState {
       after.#applyChange(change);
       if (meter.shouldYieldAfter(QUERY_COST)) yield;
     }
+    // These readers keep their grants, but may see other tenants than before.
+    for (const { kind, path } of preview.changes)
+      for (const client of kind === 'exposure' ? (after.host(path)?.addresses ?? [path]) : [])
+        if (!client.includes('/') && !after.changedClients.has(client))
+          after.changedClients.set(client, {
+            host: after.hostOf(client),
+            grant: view.effects().grant(client),
+          });
     return { before, after };
   }
 
@@ -112,14 +133,13 @@ export class AccessState {
       case 'network':
         this.#records.set(`network ${change.name}`, change.after);
         return;
-      case 'restored':
       case 'unknown':
         return;
     }
   }
 
-  /** Returns the stored text of a host, profile, session mode, range or network, or null if there is none. */
-  record(kind: 'host' | 'profile' | 'session' | 'range' | 'network', name: string): string | null {
+  /** Returns the stored text of a record other than a boot file, or null if there is none. */
+  record(kind: TenantRecordKind | 'session' | 'range', name: string): string | null {
     const changed = this.#records.get(`${kind} ${name}`);
     return changed === undefined ? (this.#view.registry().row(kind, name)?.value ?? null) : changed;
   }
@@ -141,8 +161,9 @@ export class AccessState {
   bootFiles(host: string): { readonly owner: string; readonly name: string }[] {
     const merges = (owner: string) =>
       ownerMerges(owner, (kind, name) => JSON.parse(this.record(kind, name) ?? 'null'));
+    const profiles = this.host(host)?.profiles ?? [];
     return winningFiles(
-      fileOwnersOf(host, this.host(host)?.profiles),
+      fileOwnersOf(host, this.tenants?.servedProfiles(host, profiles) ?? profiles),
       (owner) => {
         const changed = this.#changedFiles.get(owner) ?? [];
         const kept = this.#view
@@ -160,9 +181,11 @@ export class AccessState {
   grantSourceOf(client: string): GrantSource | null {
     const grant = this.changedClients.get(client)?.grant ?? this.#view.effects().grant(client);
     const host = this.hostOf(client);
-    if (host !== null) return { grant, profiles: this.host(host)?.profiles };
+    const record = host === null ? null : this.host(host);
+    const reader = [host !== null && record?.isRegistered ? host : client, this.tenants] as const;
+    if (host !== null) return { grant, profiles: record?.profiles, reader };
     const hasOwnGrant = grant.mapping.length > 0 || grant.rules !== null;
-    return hasOwnGrant ? { grant } : this.#rangeAround(client, Number.POSITIVE_INFINITY);
+    return hasOwnGrant ? { grant, reader } : this.#rangeAround(client, Number.POSITIVE_INFINITY);
   }
 
   /**
@@ -193,7 +216,7 @@ export class AccessState {
       },
       client,
     );
-    return found && { grant: JSON.parse(found.grant), range: found.name };
+    return found && { grant: JSON.parse(found.grant), range: found.name, reader: [found.name, this.tenants] };
   }
 }
 

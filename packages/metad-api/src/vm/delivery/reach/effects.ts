@@ -8,8 +8,8 @@ import type { Steps } from '../../../core/steps.ts';
 import { Access } from '../../../core/view/access.ts';
 import { type LeafPages, LeafReader } from '../../../core/view/leaf-reader.ts';
 import { readableLeaves } from '../../../core/view/readable-leaves.ts';
-import { describeRules } from '../../../core/view/rule-keys.ts';
-import { entitlementOfGrant } from '../readers/candidates.ts';
+import { describeAccess } from '../../../core/view/rule-keys.ts';
+import { entitlementOfGrant, type ReaderAt } from '../readers/candidates.ts';
 import { ENTITLEMENT_LOAD_COST, type Scan } from '../scan/scans.ts';
 import type { BeforeAndAfter, GrantSource } from './access-state.ts';
 
@@ -70,9 +70,13 @@ export function* findEffects(
  */
 function* groupsToCompare(
   { before, after }: BeforeAndAfter,
-  { access }: Preview,
+  { access, changes }: Preview,
 ): Generator<Comparison<GrantSource | null>[]> {
-  for (const { name: range } of access.filter((change) => change.type === 'range')) {
+  const ranges = [
+    ...access.flatMap((change) => (change.type === 'range' ? change.name : [])),
+    ...changes.flatMap(({ kind, path }) => (kind === 'exposure' && path.includes('/') ? path : [])),
+  ];
+  for (const range of new Set(ranges)) {
     const sources = { before: before.grantSourceOfRange(range), after: after.grantSourceOfRange(range) };
     yield [{ host: null, address: null, range, ...sources }];
   }
@@ -96,14 +100,22 @@ function* groupsToCompare(
     if (next === null) continue;
     yield next.addresses.length > 0
       ? next.addresses.map(([address]) => ofAddress(address))
-      : [{ host, address: null, range: null, before: old && firstSourceOf(old), after: firstSourceOf(next) }];
+      : [
+          {
+            host,
+            address: null,
+            range: null,
+            before: old && firstSourceOf(old, [host, before.tenants]),
+            after: firstSourceOf(next, [host, after.tenants]),
+          },
+        ];
   }
   for (const comparison of losingEverything) yield [comparison];
 }
 
 /** A host without an address keeps a `parked` grant for its next one. */
-function firstSourceOf({ addresses, parked, profiles }: HostAccess): GrantSource {
-  return { grant: addresses[0]?.[1] ?? parked ?? NO_GRANT, profiles };
+function firstSourceOf({ addresses, parked, profiles }: HostAccess, reader: ReaderAt): GrantSource {
+  return { grant: addresses[0]?.[1] ?? parked ?? NO_GRANT, profiles, reader };
 }
 
 /** Compiles the grants of a group. If all addresses of a host change alike, the result has one item for the host. */
@@ -133,7 +145,7 @@ function accessOf(source: GrantSource | null): Access {
 
 /** Whether both read the same values at and below a path. The response cache of guests uses the same test. */
 function readAlike(one: Access, other: Access, path = ROOT): boolean {
-  return describeRules(one.match(path)) === describeRules(other.match(path));
+  return describeAccess(one, path) === describeAccess(other, path);
 }
 
 /** Lists the values that `one` reads and `other` does not, except for those in `without`. */
@@ -146,6 +158,7 @@ function* findReadOnlyBy(
   let [count, checked, exact] = [0, 0, true];
   // Forbidden values count against the limit too, because a rule with a wildcard may match none of a large branch.
   const limitedView: LeafPages = {
+    tenantLookup: () => view.tenantLookup(),
     leavesPage(tree, path, position) {
       const page = exact ? view.leavesPage(tree, path, position) : [];
       const allowed = page.slice(0, MAX_CHECKED_VALUES - checked);

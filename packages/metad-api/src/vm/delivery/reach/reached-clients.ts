@@ -3,7 +3,8 @@ import { type Grant, isMacClient, networkNameOf, type Preview } from '@metad/kv-
 import { isSameGrant } from '@metad/kv-store/internal/portable';
 import { type AccessChange, fileOwnerOf, profileNameOf, type RecordPage } from '@metad/kv-store/internal/vm';
 import { QUERY_COST, type Steps } from '../../../core/steps.ts';
-import { Candidates } from '../readers/candidates.ts';
+import { tenantsAround } from '../../exposures/tenant-fence.ts';
+import { Candidates, entitlementOfGrant } from '../readers/candidates.ts';
 import { ChangedLeaves } from '../readers/changed-leaves.ts';
 import type { Guest } from '../scan/admission.ts';
 import type { Scan } from '../scan/scans.ts';
@@ -34,6 +35,11 @@ export class ReachedClients {
     }
     for (const { kind, path } of changes)
       if (kind === 'file' && profileNameOf(fileOwnerOf(path)) === null) this.hosts.add(fileOwnerOf(path));
+    for (const { path } of changes.filter(({ kind }) => kind === 'exposure'))
+      if (path.includes('/')) this.ranges.add(path);
+      else if (this.#states.after.host(path) === null && this.#states.before.host(path) === null)
+        this.#addClient(path);
+      else this.hosts.add(path);
     // A file of a profile does not reach a host that gets another one in its place.
     const { before, after } = this.#states;
     const addIfFilesChange = (host: string): void => {
@@ -93,7 +99,7 @@ export class ReachedClients {
       yield* candidates.eachClient(
         kind,
         '',
-        (client, isCandidate) => !isCandidate || this.#addReader(client),
+        (client, isCandidate) => !isCandidate || this.#addReader(client, leaves),
       );
     yield* candidates.eachHostLackingAddress('', (host, entitlements) => {
       if (entitlements.length > 0) this.hosts.add(host);
@@ -105,8 +111,13 @@ export class ReachedClients {
     });
   }
 
-  *#addReader(client: string): Steps<boolean> {
-    this.#addClient(client);
+  /** A candidate's rules allow one of the leaves, but its tenant may still hide them. */
+  *#addReader(client: string, leaves: ChangedLeaves): Steps<boolean> {
+    const { before, after } = this.#states;
+    const ofData = before.tenants && after.tenants && tenantsAround(before.tenants, after.tenants);
+    const { grant = null, ...origin } = (ofData && after.grantSourceOf(client)) ?? {};
+    const access = ofData && entitlementOfGrant(grant, origin, ofData).access;
+    if (access === null || (yield* leaves.mayBeAllowed(access))) this.#addClient(client);
     if (this.#scan.meter.shouldYieldAfter(QUERY_COST)) yield;
     return true;
   }

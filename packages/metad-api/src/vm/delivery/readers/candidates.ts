@@ -1,12 +1,20 @@
 import type { AccessMode } from '@metad/kv-store';
 import { canonicalPath, type Grant, isAtOrBelow, parentOf, ROOT, targetsOf } from '@metad/kv-store/internal';
 import { ALLOW } from '@metad/kv-store/internal/portable';
+import type { Tenants } from '@metad/kv-store/internal/vm';
 import { type ClientKind, type HostRecord, PROFILES, profilePathOf } from '@metad/kv-store/internal/vm';
 import { BoundedCache } from '../../../core/bounded-cache.ts';
 import { QUERY_COST, type Steps } from '../../../core/steps.ts';
+import type { TenantSource } from '../../../core/view/access.ts';
 import { Access } from '../../../core/view/access.ts';
-import { compileEntitlement, type Entitlement } from '../../../core/view/entitlements.ts';
+import {
+  compileEntitlement,
+  type Entitlement,
+  entitlementIn,
+  fenced,
+} from '../../../core/view/entitlements.ts';
 import { readMapping } from '../../../core/view/mapping.ts';
+import { TenantFence } from '../../exposures/tenant-fence.ts';
 import { profileKeyOf } from '../../grants/host-grants.ts';
 import type { Scan } from '../scan/scans.ts';
 
@@ -111,7 +119,10 @@ export class Candidates {
         const entitlements: Entitlement[] = [];
         const host = view.registry().host(name);
         for (const grant of grantsOfNextAddresses(host)) {
-          const entitlement = entitlementOfGrant(grant, { profiles: host?.profiles });
+          const entitlement = entitlementOfGrant(grant, {
+            profiles: host?.profiles,
+            reader: [name, this.#scan.tenants()],
+          });
           if (entitlement.access && (yield* resolveBoolean(this.#selection.mayBeAllowed(entitlement.access))))
             entitlements.push(entitlement);
         }
@@ -128,7 +139,10 @@ export class Candidates {
     for (let last: string | undefined = after; last !== undefined;) {
       const page = view.registry().names('range', { after: last, limit: PAGE_CLIENTS });
       for (const range of page) {
-        const entitlement = entitlementOfGrant(view.registry().range(range) ?? null, { range });
+        const entitlement = entitlementOfGrant(view.registry().range(range) ?? null, {
+          range,
+          reader: [range, this.#scan.tenants()],
+        });
         if (meter.shouldYieldAfter(4 * QUERY_COST)) yield;
         if (
           entitlement.access === null ||
@@ -193,7 +207,11 @@ export function overlaps(one: string, other: string): boolean {
 }
 
 /** What an entitlement has besides its grant. */
-export type BesidesGrant = Pick<Entitlement, 'range' | 'boot'> & Pick<HostRecord, 'profiles'>;
+export type BesidesGrant = Pick<Entitlement, 'range' | 'boot'> &
+  Pick<HostRecord, 'profiles'> & { readonly reader?: ReaderAt | undefined };
+
+/** A host, an address or a range, and the tenants of the state in which it reads. Null: there are no tenants. */
+export type ReaderAt = readonly [name: string, tenants: Tenants | null];
 
 /**
  * Compiles an entitlement from a grant, such as that of a range, or the one that a client had earlier. All such
@@ -201,7 +219,8 @@ export type BesidesGrant = Pick<Entitlement, 'range' | 'boot'> & Pick<HostRecord
  */
 export function entitlementOfGrant(
   grant: Grant | null,
-  { profiles, ...more }: BesidesGrant = {},
+  { profiles, reader: [name, tenants] = ['', null], ...more }: BesidesGrant = {},
+  ofData?: TenantSource,
 ): Entitlement {
   const { mapping: leaves = [], rules = null } = grant ?? {};
   const groups = new Set<string>();
@@ -211,5 +230,8 @@ export function entitlementOfGrant(
     '',
     leaves.filter(([key]) => !groups.has(key)),
   );
-  return { ...compileEntitlement(-1, { rules, mapping }, profileKeyOf(profiles)), ...more };
+  const entitlement = { ...compileEntitlement(-1, { rules, mapping }, profileKeyOf(profiles)), ...more };
+  if (tenants === null) return entitlement;
+  const state = ofData ?? { tenantLookup: () => (branch: string) => tenants.ofBranch(branch) };
+  return entitlementIn(state, fenced(entitlement, new TenantFence(tenants, name)));
 }

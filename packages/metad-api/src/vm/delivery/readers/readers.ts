@@ -108,7 +108,10 @@ function withFiles(
   const mayShow = fileOwnersOf(name, host?.profiles).some((owner) =>
     overlaps(path, owner === name ? bootPathOf(owner) : owner),
   );
-  const boot = mayShow && host?.addresses.length === 0 ? bootOf(registry, { name, host }, '') : null;
+  const boot =
+    mayShow && host?.addresses.length === 0
+      ? bootOf(registry, { name, host, profiles: registry.servedProfiles(name, host.profiles) }, '')
+      : null;
   return boot === null
     ? entitlements
     : [...entitlements, NO_ENTITLEMENT].map((entitlement) => ({ ...entitlement, boot }));

@@ -2,20 +2,25 @@ import { version as versionOf } from '@metad/kv-store';
 import { clientAt, type Grant, networkNameOf } from '@metad/kv-store/internal';
 import {
   type AccessPrior,
+  dataPathOf,
   type EarlierAccess,
   fileOwnerOf,
   fileOwnersOf,
   type HostRecord,
   ownerMerges,
   profileNameOf,
+  reachOf,
+  Tenants,
 } from '@metad/kv-store/internal/vm';
 import { nextGrant } from '@metad/kv-store/internal/vm/host-model';
 import { BoundedCache } from '../../../core/bounded-cache.ts';
 import { QUERY_COST, type Steps } from '../../../core/steps.ts';
+import type { TenantSource } from '../../../core/view/access.ts';
 import { type Entitlement, NO_ENTITLEMENT } from '../../../core/view/entitlements.ts';
 import { bootOf } from '../../boot-files/boot-files.ts';
+import { TenantFence, tenantsAround } from '../../exposures/tenant-fence.ts';
 import { findRange } from '../../ranges/find-range.ts';
-import { type BesidesGrant, entitlementOfGrant } from '../readers/candidates.ts';
+import { type BesidesGrant, entitlementOfGrant, type ReaderAt } from '../readers/candidates.ts';
 import type { Scan } from '../scan/scans.ts';
 import { addressMachine, isIdentifiedByHost, type Machine } from './machine.ts';
 import { type ChangedRow, findOverwrite, type Side, type Timeline } from './timeline.ts';
@@ -45,6 +50,7 @@ export class AccessChange {
   readonly hosts = new Set<string>();
   readonly #scan: Scan;
   readonly #timeline: Timeline;
+  readonly #ofData: TenantSource;
   /** The changed boot files, by owner and name. */
   readonly #files = new Map<string, Map<string, ChangedRow>>();
   readonly #priors: Record<Side, AccessPrior[]> = { before: [], after: [], now: [] };
@@ -56,6 +62,7 @@ export class AccessChange {
   constructor(scan: Scan, timeline: Timeline) {
     this.#scan = scan;
     this.#timeline = timeline;
+    this.#ofData = tenantsAround(this.#tenantsAt('before'), this.#tenantsAt('after'));
   }
 
   /** Must run before any other method. */
@@ -80,6 +87,10 @@ export class AccessChange {
         if (meter.shouldYieldAfter(1)) yield;
       }
     }
+    for (const [reader, row] of timeline.rows('exposure')) {
+      const clients = view.registry().host(reader)?.addresses ?? [reader];
+      for (const client of clients) this.clients.getOrInsert(client, []).push(row);
+    }
     for (const profile of profiles) {
       for (let after: string | undefined = ''; after !== undefined;) {
         const page = view.registry().hostsBy('user', profile, { after, limit: PAGE_HOSTS });
@@ -93,11 +104,12 @@ export class AccessChange {
   of(machine: Machine, client: string): ClientAccess {
     const { name, host, clients } = machine;
     const timeline = this.#timeline;
-    const hasOtherRows = name === null ? timeline.rows('range').size > 0 : this.hosts.has(name);
+    const hasOtherRows =
+      name === null ? timeline.rows('range').size + timeline.rows('exposure').size > 0 : this.hosts.has(name);
     const isConstant = !hasOtherRows && !this.clients.has(client);
     const now =
       isConstant && clients.has(client)
-        ? this.#scan.entitlementOf(client)
+        ? this.#scan.entitlementOf(client, this.#ofData)
         : this.entitlementAt(machine, client, 'now');
     if (isConstant)
       return { before: now, after: now, now, isByVersion: false, last: 0, overwrites: NO_OVERWRITES };
@@ -111,7 +123,10 @@ export class AccessChange {
     const isByHost = isIdentifiedByHost(machine, client);
     const grants = [
       ...(isByHost ? (record?.addresses ?? []) : [client]).flatMap((one) => this.clients.get(one) ?? []),
-      ...[before, after].map(({ range = '' }) => timeline.rows('range').get(range)),
+      ...[before, after].flatMap(({ range = '' }) => [
+        timeline.rows('range').get(range),
+        timeline.rows('exposure').get(range),
+      ]),
     ];
     const hostRow = isByHost && !record ? undefined : timeline.rows('host').get(name ?? '');
     if (old?.profiles?.join() !== record?.profiles?.join()) grants.push(hostRow);
@@ -142,6 +157,7 @@ export class AccessChange {
     this.#grants[side] ??= this.#scan.view.effects().earlier(this.#priors[side]);
     const [grants, { name }] = [this.#grants[side], machine];
     const host = name === null ? null : this.hostAt(name, side);
+    const tenants = this.#scan.view.hasTenants() ? this.#tenantsAt(side) : null;
     const isByHost = isIdentifiedByHost(machine, client);
     if (isByHost && host?.id !== machine.host?.id) return NO_ENTITLEMENT;
     const grant =
@@ -149,28 +165,43 @@ export class AccessChange {
         ? nextGrant(grants.grantsOf(host), networkNameOf(client))
         : grants.grant(client);
     if (name !== null && host !== null && (isByHost || host.addresses.includes(client))) {
-      const boot = bootOf(this.#filesAt(side), { name, host }, client);
-      return this.#compile(grant, { profiles: host.profiles, ...(boot && { boot }) });
+      const profiles = tenants?.servedProfiles(name, host.profiles ?? []) ?? host.profiles;
+      const boot = bootOf(this.#filesAt(side), { name, host, profiles }, client);
+      return this.#compile(grant, { profiles: host.profiles, ...(boot && { boot }) }, [
+        host.isRegistered ? name : client,
+        tenants,
+      ]);
     }
-    if (grant.rules !== null || grant.mapping.length > 0) return this.#compile(grant, {});
+    if (grant.rules !== null || grant.mapping.length > 0) return this.#compile(grant, {}, [client, tenants]);
     const row = (_: string, range: string) => {
       const value = this.#timeline.record('range', range, side);
       return value === null ? undefined : { value };
     };
     // `findRange` uses `names` only to skip prefix lengths that have no range. Any name makes it try them all.
     const range = findRange({ names: () => [''], row }, client);
-    return range === null ? NO_ENTITLEMENT : this.#compile(JSON.parse(range.grant), { range: range.name });
+    return range === null
+      ? NO_ENTITLEMENT
+      : this.#compile(JSON.parse(range.grant), { range: range.name }, [range.name, tenants]);
   }
 
   hostAt(name: string, side: Side): HostRecord | null {
     return JSON.parse(this.#timeline.record('host', name, side) ?? 'null');
   }
 
-  #compile({ mapping: keys, rules }: Grant, more: BesidesGrant): Entitlement {
+  #tenantsAt(side: Side): Tenants {
+    return new Tenants((kind, name) => this.#timeline.record(kind, name, side));
+  }
+
+  #compile({ mapping: keys, rules }: Grant, more: BesidesGrant, reader: ReaderAt): Entitlement {
     const grant = { mapping: keys.toSorted(([a], [b]) => (a < b ? -1 : 1)), rules };
-    const content = JSON.stringify([grant, more]);
+    const [name, tenants] = reader;
+    // Most grants lead to no other host, and do not change with the tenant of their reader.
+    const hasFence =
+      tenants !== null &&
+      (more.profiles !== undefined || reachOf(grant).some(([, target]) => target !== dataPathOf(name)));
+    const content = JSON.stringify([grant, more, hasFence && new TenantFence(tenants, name).key]);
     const entitlement = this.#entitlements.get(content) ?? {
-      ...entitlementOfGrant(grant, more),
+      ...entitlementOfGrant(grant, { ...more, ...(hasFence && { reader }) }, this.#ofData),
       id: --this.#lastId,
     };
     this.#entitlements.set(content, entitlement);

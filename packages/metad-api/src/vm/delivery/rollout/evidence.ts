@@ -168,10 +168,10 @@ export class Evidence {
     const { view, meter } = this.#goal.scan;
     const ids = new Set<string>();
     for (let last: number | null = 0; last !== null;) {
-      const page = view.effects().endedHosts(last, PAGE_VERSIONS);
-      for (const [, { id }] of page.hosts) ids.add(id);
+      const page = view.effects().removedHosts(last, PAGE_VERSIONS);
+      for (const id of page.ids) ids.add(id);
       last = page.last;
-      if (meter.shouldYieldAfter(2 * PAGE_VERSIONS + QUERY_COST * page.hosts.length)) yield;
+      if (meter.shouldYieldAfter(2 * PAGE_VERSIONS + QUERY_COST * page.ids.length)) yield;
     }
     return ids;
   }

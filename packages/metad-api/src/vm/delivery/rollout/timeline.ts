@@ -4,7 +4,9 @@ import { QUERY_COST, type Steps } from '../../../core/steps.ts';
 import { MAX_CHANGED_NAMES } from '../readers/changed-leaves.ts';
 import type { Scan } from '../scan/scans.ts';
 
-const KINDS = 'data mapping rules host file session range network profile'.split(' ') as ChangeKind[];
+const KINDS = 'data mapping rules host file session range network profile tenant exposure'.split(
+  ' ',
+) as ChangeKind[];
 /** The number of rows in one read of the history. A boot file may be large. */
 const PAGE_ROWS = { file: 4, others: 256 };
 /** The maximum total length of the old values that are read. The version that exceeds it is treated as not known. */
@@ -81,7 +83,7 @@ export class Timeline {
 
   /** Returns the stored text of a record, or null if there was none. */
   record(
-    kind: 'host' | 'profile' | 'session' | 'range' | 'network',
+    kind: 'host' | 'profile' | 'session' | 'range' | 'network' | 'tenant' | 'exposure',
     name: string,
     side: Side,
   ): string | null {

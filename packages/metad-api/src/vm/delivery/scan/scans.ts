@@ -1,12 +1,14 @@
 import type { StateCursor, StateSource, Version } from '@metad/kv-store';
 import type { StateView } from '@metad/kv-store/internal';
+import type { Tenants } from '@metad/kv-store/internal/vm';
 import type { Requester } from '../../../core/http/api-request.ts';
 import { Budget } from '../../../core/http/budget.ts';
 import { type Checked, CLIENT_GONE, refuse, STOPPING, unavailable } from '../../../core/http/problem.ts';
 import { FairQueue } from '../../../core/read/fair-queue.ts';
 import { nextTurn } from '../../../core/scheduler.ts';
 import { StepMeter } from '../../../core/steps.ts';
-import { type Entitlement, EntitlementReader } from '../../../core/view/entitlements.ts';
+import type { TenantSource } from '../../../core/view/access.ts';
+import { type Entitlement, EntitlementReader, entitlementIn } from '../../../core/view/entitlements.ts';
 import type { ChangeFeed } from '../../../core/wait/change-feed.ts';
 import { HOST_GRANTS } from '../../grants/host-grants.ts';
 import { SettingsVersions } from './settings-versions.ts';
@@ -44,8 +46,14 @@ export class Scan {
     this.version = view.version();
   }
 
-  entitlementOf(client: string): Entitlement {
-    return this.#entitlements.read(this.view, client);
+  /** Null if the cluster has no tenants. */
+  tenants(): Tenants | null {
+    return this.view.hasTenants() ? this.view.registry().tenants() : null;
+  }
+
+  /** `state` has the tenants of the data. */
+  entitlementOf(client: string, state: TenantSource = this.view): Entitlement {
+    return entitlementIn(state, this.#entitlements.read(this.view, client));
   }
 }
 

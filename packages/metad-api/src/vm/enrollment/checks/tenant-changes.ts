@@ -1,6 +1,6 @@
 import type { Operations, Setting } from '@metad/kv-store';
 import { isMacClient, isUndo, networkNameOf, type StateView } from '@metad/kv-store/internal';
-import { lowerAscii, tenantOfNetwork } from '@metad/kv-store/internal/vm';
+import { lowerAscii, TENANT_RECORDS } from '@metad/kv-store/internal/vm';
 import { inNetwork } from '../../../core/http/client-name.ts';
 import { type Checked, ok, refuse } from '../../../core/http/problem.ts';
 import { quote } from '../../../core/render/quote.ts';
@@ -15,9 +15,9 @@ import {
   accessOfNic,
   recordOf,
   recordPrefixOf,
-  TENANT_RECORDS,
   type TenantRecord,
   tenantOfHost,
+  tenantOfNetwork,
   tenantOfVm,
 } from '../../records/tenant-rule.ts';
 import { editsOf } from './next-vms.ts';
@@ -107,7 +107,7 @@ function findTenantChanges(view: StateView, operations: Operations, { networks }
   );
   for (const [name, text] of editsOfKind('network')) after.set(name, parseNetwork(text));
   return [...after].flatMap(([network, { tenant, enroll = [] }]) => {
-    const from = tenantOfNetwork(registry, network);
+    const from = tenantOfNetwork(view, network);
     const to = tenant || (enroll.map(tenantOfProfile).find(Boolean) ?? '');
     return from === to ? [] : { network, from, to };
   });
@@ -146,7 +146,7 @@ function* findLeftBehind(
       after = names[HOSTS_PER_STEP - 1];
       for (const name of names) {
         const host = view.registry().host(name);
-        const tenant = host && tenantOfHost(view, host);
+        const tenant = host && tenantOfHost(view, name, host);
         if (!tenant || tenant === to) continue;
         found.hosts.push(quote(name));
         // Such a host already has its tenant and its VM.

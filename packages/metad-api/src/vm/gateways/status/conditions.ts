@@ -1,9 +1,9 @@
 import { isMacClient, networkNameOf, type StateView } from '@metad/kv-store/internal';
-import { type HostRecord, hostsWithUuid, lowerAscii, tenantOfNetwork } from '@metad/kv-store/internal/vm';
+import { type HostRecord, hostsWithUuid, lowerAscii } from '@metad/kv-store/internal/vm';
 import type { HostCondition } from '../../../client/vm/delivery-vms.ts';
 import { addressOf } from '../../../core/http/client-name.ts';
 import { readNetwork } from '../../networks/networks.ts';
-import { isServed, tenantOfHost } from '../../records/tenant-rule.ts';
+import { isServed, tenantOfHost, tenantOfNetwork } from '../../records/tenant-rule.ts';
 import { type Diagnosis, describeCondition } from './condition-messages.ts';
 import type { SeenVm, VmLookup } from './vm-index.ts';
 
@@ -47,7 +47,7 @@ export function conditionOf(
   const found = { vm: best.vm, rival, original, isOwn: best.fits || best.hasFingerprint };
   if (best.vm.transient) return describeCondition(name, host, { ...found, code: 'transient' });
   const diagnosis = best.fits
-    ? diagnoseServed(view, host, best.vm)
+    ? diagnoseServed(view, name, host, best.vm)
     : diagnoseUnserved(view, name, host, best);
   // Two running VMs with one fingerprint prove nothing, and an invited learner can make up a VM.
   const hasTwin = others.some(({ vm, hasFingerprint }) => hasFingerprint && isRunning(vm));
@@ -139,12 +139,12 @@ function fitsOtherHost(view: StateView, name: string, { uuids, macs }: SeenVm): 
 function tenantOfNic(view: StateView, host: HostRecord, hostTenant: string, nic: string): string {
   const network = networkNameOf(nic);
   if (host.networks.includes(network)) return readNetwork(view, network)?.tenant ?? hostTenant;
-  return tenantOfNetwork(view.registry(), network);
+  return tenantOfNetwork(view, network);
 }
 
 /** The host serves this VM. Finds what has changed nevertheless: the VM's UUID, its set of NICs, or its name. */
-function diagnoseServed(view: StateView, host: HostRecord, vm: SeenVm): Diagnosis {
-  const [registry, tenant, { enrolled }] = [view.registry(), tenantOfHost(view, host), host];
+function diagnoseServed(view: StateView, name: string, host: HostRecord, vm: SeenVm): Diagnosis {
+  const [registry, tenant, { enrolled }] = [view.registry(), tenantOfHost(view, name, host), host];
   if (enrolled && vm.uuid !== enrolled.uuid) return { code: 'otherUuid', isInSnapshot: true };
   const unbound = vm.nics
     .filter((nic) => !host.addresses.includes(nic) && readNetwork(view, networkNameOf(nic))?.enroll)
@@ -165,7 +165,7 @@ function diagnoseServed(view: StateView, host: HostRecord, vm: SeenVm): Diagnosi
 function diagnoseUnserved(view: StateView, name: string, host: HostRecord, match: Match): Diagnosis {
   const { vm, hasUuid, hasFingerprint } = match;
   if (vm.uuid === '') return { code: 'noUuid' };
-  const [registry, tenant] = [view.registry(), tenantOfHost(view, host)];
+  const [registry, tenant] = [view.registry(), tenantOfHost(view, name, host)];
   const nics = vm.nics.filter(
     (nic) =>
       (host.enrolled && host.addresses.includes(nic)) || tenantOfNic(view, host, tenant, nic) === tenant,

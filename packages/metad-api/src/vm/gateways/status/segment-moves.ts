@@ -1,5 +1,4 @@
 import type { StateView } from '@metad/kv-store/internal';
-import { tenantOfNetwork } from '@metad/kv-store/internal/vm';
 import { type AssignedNetwork, segmentName } from '../../../client/vm/gateway-assignments.ts';
 import { quote } from '../../../core/render/quote.ts';
 import { segmentId } from '../../records/assignments.ts';
@@ -18,7 +17,7 @@ export function describeMoves(
   return [...before].flatMap((old) => {
     const [from, to = from] = [old.network, next.get(segmentId(old))];
     if (from === to) return [];
-    const [oldTenant, newTenant] = [from, to].map((network) => tenantOfNetwork(view.registry(), network));
+    const [oldTenant, newTenant] = [from, to].map((network) => view.registry().tenants().ofNetwork(network));
     if (oldTenant && oldTenant === newTenant) return [];
     return `${segmentName(old)} from the network ${titleOf(from, oldTenant)} to ${titleOf(to, newTenant)}`;
   });

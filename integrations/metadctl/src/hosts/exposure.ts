@@ -1,0 +1,105 @@
+import type { ExposedPaths, Exposure } from '@metad/metad-api/client';
+import { Command } from 'commander';
+import { describeExposed, planExposure } from '../../../operator-shared/src/exposures.ts';
+import { printable } from '../../../operator-shared/src/text.ts';
+import { parseWrittenPath } from '../framework/argument-parsers.ts';
+import { notFound } from '../framework/command-error.ts';
+import { Listing } from '../framework/listing.ts';
+import { type ManageSession, manageCommand } from '../framework/manage-command.ts';
+import { type WriteFlags, write, writeCommand } from '../framework/write.ts';
+
+const READER = ['<reader>', 'Name of a host, an address without a host, or an IP range'] as const;
+const PATH_HELP = 'Path of an allow rule, a mapping target or a profile, exactly as the reader has it';
+
+export function exposureCommand(): Command {
+  const add = writeCommand('add', 'Let a machine see data of other tenants at a path that it already has.')
+    .argument(...READER)
+    .argument('<path>', PATH_HELP, parseWrittenPath)
+    .argument(
+      '<tenants...>',
+      'Tenants whose data it may see there, or "*" for all present and future tenants',
+    )
+    .sessionAction((session, reader: string, path: string, tenants: string[], flags: WriteFlags) =>
+      change(reader, (paths) => ({ ...paths, [path]: [...(paths[path] ?? []), ...tenants] }), flags, session),
+    );
+  const confirm = writeCommand(
+    'confirm',
+    'Keep an exposure that the upgrade has stored, and end its health warning.',
+  )
+    .argument(...READER)
+    .sessionAction((session, reader: string, flags: WriteFlags) =>
+      change(reader, (paths) => expectSome(reader, paths), flags, session),
+    );
+  const remove = writeCommand(
+    'remove',
+    'Hide the data of other tenants from a machine again. Its grant stays.',
+  )
+    .argument(...READER)
+    .argument('[path]', `${PATH_HELP}. Default: all paths`, parseWrittenPath)
+    .sessionAction((session, reader: string, path: string | undefined, flags: WriteFlags) => {
+      const without = (paths: ExposedPaths): ExposedPaths => {
+        const kept = Object.entries(expectSome(reader, paths, path)).filter(([one]) => one !== (path ?? one));
+        return Object.fromEntries(kept);
+      };
+      return change(reader, without, flags, session);
+    });
+  return new Command('exposure')
+    .description('Manage which machines may see data of other tenants.')
+    .addCommand(listCommand())
+    .addCommand(add)
+    .addCommand(confirm)
+    .addCommand(remove);
+}
+
+function expectSome(reader: string, paths: ExposedPaths, path?: string): ExposedPaths {
+  if (Object.keys(paths).some((one) => one === (path ?? one))) return paths;
+  throw notFound(
+    printable(
+      `${path ?? 'nothing'} is ${path ? 'not ' : ''}exposed to ${reader}; see metadctl exposure list`,
+    ),
+  );
+}
+
+async function change(
+  name: string,
+  edit: (paths: ExposedPaths) => ExposedPaths,
+  flags: WriteFlags,
+  session: ManageSession,
+): Promise<void> {
+  const { items } = await session.client.exposures.page({ reader: name, signal: session.signal });
+  const { reader, paths, confirmed }: Exposure = items[0] ?? { reader: name, paths: {}, confirmed: true };
+  const plan = planExposure(reader, paths, edit(paths));
+  const confirmation = {
+    kind: 'record',
+    place: `exposure ${reader}`,
+    from: 'unconfirmed',
+    to: 'confirmed',
+  } as const;
+  const onlyConfirms = !confirmed && plan.differences.length === 0;
+  await write(onlyConfirms ? { ...plan, differences: [confirmation] } : plan, flags, session);
+}
+
+function listCommand(): Command {
+  return manageCommand('list', 'List the machines that may see data of other tenants.').sessionAction(
+    async (session) => {
+      const listing = new Listing(session, ['READER', 'CONFIRMED', 'MAY SEE']);
+      let cursor: string | null | undefined;
+      while (cursor !== null && !session.isOutputClosed()) {
+        const page = await session.client.exposures.page({ cursor, signal: session.signal });
+        listing.add(
+          page.items.map((item) => ({
+            document: item,
+            cells: [
+              printable(item.reader),
+              item.confirmed ? 'yes' : 'no',
+              describeExposed(item.paths).join('; '),
+            ],
+            value: item.reader,
+          })),
+        );
+        cursor = page.cursor;
+      }
+      listing.end('No machine may see data of other tenants.');
+    },
+  );
+}

@@ -1,0 +1,37 @@
+import { targetOf } from '../exchange.ts';
+import { isBoolean, isRecord, isString, shapeOf } from '../guards.ts';
+import type { ManageCalls, WriteOptions, WriteResult } from '../manage-call.ts';
+import { ManagedList, type PageOptions } from '../managed-records.ts';
+
+/** For each path of a grant, the other tenants whose data its reader may see there. `*` stands for every tenant. */
+export type ExposedPaths = Readonly<Record<string, readonly string[]>>;
+
+export interface Exposure {
+  /** A host, an address without a host, or a range. */
+  readonly reader: string;
+  readonly paths: ExposedPaths;
+  /** False if the exposure dates from the upgrade to 0.12.0, and nobody has written it since. */
+  readonly confirmed: boolean;
+}
+
+export interface ExposureListOptions extends PageOptions {
+  /** Lists only the exposure of this host, address or range. */
+  readonly reader?: string | undefined;
+}
+
+const isExposure = shapeOf<Exposure>({ reader: isString, paths: isRecord, confirmed: isBoolean });
+
+/** `manage.exposures`. */
+export class ManagedExposures extends ManagedList<Exposure, ExposureListOptions> {
+  constructor(calls: ManageCalls) {
+    super(calls, { name: 'exposures', isItem: isExposure, filtersOf: ({ reader }) => ({ reader }) });
+  }
+
+  /** Replaces and confirms what a reader may see of other tenants. Without paths, it withdraws the exposure. */
+  async put(reader: string, paths: ExposedPaths, options: WriteOptions = {}): Promise<WriteResult> {
+    return this.calls.write(
+      { method: 'PUT', target: targetOf('/v1/exposures', reader), body: { paths } },
+      options,
+    );
+  }
+}

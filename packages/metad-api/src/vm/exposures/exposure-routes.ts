@@ -1,0 +1,154 @@
+import { createRoute } from '@hono/zod-openapi';
+import type { ContentCommand } from '@metad/kv-store';
+import { canonicalPath, type StateView } from '@metad/kv-store/internal';
+import type { Exposure as StoredExposure } from '@metad/kv-store/internal/vm';
+import { HOST_NAME } from '@metad/kv-store/internal/vm/host-model';
+import { z } from 'zod';
+import type { Exposure } from '../../client/vm/managed-exposures.ts';
+import { clientInAnySpelling } from '../../core/http/client-name.ts';
+import { badRequest, type Checked, ok, refuse } from '../../core/http/problem.ts';
+import { readRange } from '../../core/http/range.ts';
+import {
+  addReadRoute,
+  answerDocument,
+  cursorOf,
+  documentResponses,
+  LIMIT,
+  type ManageParts,
+  nameIn,
+  pageSchema,
+  pageSize,
+  READ_QUERY,
+} from '../../core/manage/base/common.ts';
+import { WRITE_REQUEST, WRITE_RESPONSES, write } from '../../core/manage/write/write.ts';
+import { type Document, record } from '../../core/render/document.ts';
+import { addRoute } from '../../core/routing/add-route.ts';
+import type { WideShapeOf } from '../../core/routing/client-types.ts';
+import type { PortApp, PortContext } from '../../core/routing/context.ts';
+import { checkDocument } from '../../core/routing/invalid.ts';
+import type { JsonValue } from '../../core/routing/json-body.ts';
+import { respond } from '../../core/routing/respond.ts';
+import { jsonBody, jsonDescribedBy, needs, queryOf } from '../../core/routing/schemas.ts';
+import { QUERY_COST, StepMeter, type Steps } from '../../core/steps.ts';
+
+/** The most pairs of a path and a tenant that one write can expose to a reader. */
+const MAX_PAIRS = 10_000;
+const MAX_TENANT_LENGTH = 255;
+
+export const EXPOSED_PATHS = z.record(z.string(), z.array(z.string()));
+const TENANT = z.string().min(1).max(MAX_TENANT_LENGTH);
+const BODY = z.strictObject({
+  paths: z
+    .record(z.string().startsWith('/'), z.array(TENANT.overwrite((text) => text.toWellFormed())))
+    .refine(
+      (paths) => Object.values(paths).flat().length <= MAX_PAIRS,
+      `expected at most ${MAX_PAIRS} tenants in all`,
+    )
+    .describe(
+      'The other tenants that the reader may see at each path of its grant. "*" stands for every tenant',
+    ),
+});
+const EXPOSURE = z
+  .object({
+    reader: z.string(),
+    paths: EXPOSED_PATHS,
+    confirmed: z.boolean(),
+  } satisfies WideShapeOf<Exposure>)
+  .meta({ id: 'Exposure' });
+const LIST_QUERY = z.object({
+  reader: z.string().optional().describe('List only the exposure of this host, address or range'),
+  limit: LIMIT.optional(),
+  cursor: z.string().optional(),
+  ...READ_QUERY,
+});
+
+const LIST = createRoute({
+  method: 'get',
+  path: '/v1/exposures',
+  operationId: 'listExposures',
+  tags: ['exposures'],
+  summary: 'List the hosts, addresses and ranges that may see data of other tenants',
+  ...needs(['read', 'rules']),
+  request: { query: queryOf(LIST_QUERY) },
+  responses: documentResponses(
+    'A page of exposures',
+    pageSchema('exposures', EXPOSURE).meta({ id: 'ExposurePage' }),
+  ),
+});
+const DELETE = createRoute({
+  method: 'delete',
+  path: '/v1/exposures/:name{[^]+}',
+  operationId: 'deleteExposure',
+  tags: ['exposures'],
+  summary: 'Withdraw all data of other tenants from a host, an address or a range',
+  ...needs(['rules']),
+  request: WRITE_REQUEST,
+  responses: WRITE_RESPONSES,
+});
+const SET = createRoute({
+  ...DELETE,
+  method: 'put',
+  operationId: 'putExposure',
+  summary: 'Replace and confirm what a host, an address or a range may see of other tenants',
+  request: { ...WRITE_REQUEST, body: jsonBody(jsonDescribedBy(BODY)) },
+});
+
+/** `/v1/exposures`. */
+export function exposureRoutes(app: PortApp, parts: ManageParts): void {
+  addReadRoute(app, LIST, parts, (c) => {
+    const query = c.req.valid('query');
+    return answerDocument(c, parts.scheduler, `exposures ${JSON.stringify(query)}`, (view) =>
+      list(view, query),
+    );
+  });
+  const change = (c: PortContext, value?: JsonValue) => {
+    const operation = exposureOperation(c.var.path.slice(1), value);
+    return operation.type === 'ok'
+      ? write(c, { operations: [operation.value] }, parts)
+      : respond(c, operation.problem);
+  };
+  addRoute(app, SET, (c) => change(c, c.req.valid('json') ?? null));
+  addRoute(app, DELETE, (c) => change(c));
+}
+
+/** Returns the command that replaces the exposure of a reader, or withdraws it if there is no value. */
+export function exposureOperation(name: string, value: JsonValue | undefined): Checked<ContentCommand> {
+  const reader = readReader(name);
+  if (reader.type === 'problem') return reader;
+  const body = checkDocument(value === undefined ? { paths: {} } : value, BODY);
+  if (body.type === 'problem') return body;
+  const exposed = Object.entries(body.value.paths).flatMap(([path, tenants]) =>
+    tenants.map((tenant) => [canonicalPath(path.toWellFormed()), tenant] as const),
+  );
+  return ok({ type: 'setExposure', name: reader.value, exposed });
+}
+
+function readReader(name: string): Checked<string> {
+  if (name.includes('/')) return readRange(name);
+  const reader = clientInAnySpelling(name) ?? (HOST_NAME.test(name) ? name : null);
+  return reader === null
+    ? refuse(badRequest(`expected a host, an address or a range, not ${JSON.stringify(name)}`))
+    : ok(reader);
+}
+
+function* list(
+  view: StateView,
+  { reader, cursor, limit }: z.output<typeof LIST_QUERY>,
+): Steps<Checked<Document>> {
+  const [registry, meter] = [view.registry(), new StepMeter()];
+  const only = reader === undefined ? null : readReader(reader);
+  if (only?.type === 'problem') return only;
+  const names = only
+    ? [registry.readerOf(only.value)]
+    : registry.names('exposure', { after: nameIn(cursor ?? ''), limit: pageSize(limit) });
+  const exposures: Document[] = [];
+  for (const name of names) {
+    const text = registry.row('exposure', name)?.value;
+    if (text === undefined) continue;
+    const { paths, unconfirmed }: StoredExposure = JSON.parse(text);
+    exposures.push(record({ reader: name, paths: record(paths), confirmed: !unconfirmed }));
+    if (meter.shouldYieldAfter(QUERY_COST, text.length)) yield;
+  }
+  const last = only ? undefined : names[pageSize(limit) - 1];
+  return ok(record({ exposures, cursor: last === undefined ? null : cursorOf(last) }));
+}

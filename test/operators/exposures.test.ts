@@ -1,0 +1,95 @@
+import { expect, test } from 'vitest';
+import { InProcessSite } from './site.ts';
+
+const [RED, GREEN, BLUE] = ['10.0.0.5@red', '10.0.0.5@green', '10.0.0.5@blue'];
+
+async function twoTenants(): Promise<InProcessSite> {
+  const site = await InProcessSite.open();
+  await site.must(
+    `host add db ${RED} --tenant red`,
+    `host add web ${GREEN} --tenant green`,
+    'put /nodes/db/password of-red',
+    'put /nodes/web/password of-green',
+  );
+  return site;
+}
+
+const passwordsAt = async (site: InProcessSite) =>
+  [await site.read(BLUE, '/nodes/db/password'), await site.read(BLUE, '/nodes/web/password')].filter(Boolean);
+
+test('a wide grant shows the tenants that are exposed to it, and explain says so', async () => {
+  const site = await twoTenants();
+  await site.must(`host add monitor ${BLUE} --tenant blue --allow /nodes --no-expose`);
+  expect(await passwordsAt(site)).toEqual([]);
+  expect(await site.must('exposure list')).toContain('No machine');
+  await site.must('exposure add monitor /nodes red');
+  expect(await passwordsAt(site)).toEqual(['of-red']);
+  expect(await site.must('exposure list')).toMatch(/monitor +yes +\/nodes of red/);
+  expect(await site.must('explain monitor /nodes')).toMatch(
+    /hidden +\/nodes .*tenant "green".*Exposed to it: \/nodes of red/s,
+  );
+  expect((await site.run('exposure add monitor /profiles red')).output).toContain('cannot be exposed');
+  await site.must('exposure remove monitor');
+  expect(await passwordsAt(site)).toEqual([]);
+  await site.must(`undo ${site.version} --yes`);
+  expect(await passwordsAt(site)).toEqual(['of-red']);
+});
+
+test('--expose covers only the paths that its write adds, and ends with them', async () => {
+  const site = await twoTenants();
+  await site.must(`host add monitor ${BLUE} --tenant blue --allow /nodes --no-expose`);
+  expect(await site.must('host edit monitor --allow /nodes/db --expose')).toContain('exposure monitor');
+  expect(await passwordsAt(site)).toEqual(['of-red']);
+  await site.must('host edit monitor --remove-rule /nodes/db');
+  expect(await passwordsAt(site)).toEqual([]);
+  expect((await site.run('host edit monitor --allow /nodes/db')).code).toBe(4);
+});
+
+test('an export gives another cluster the same exposures, and the same hidden grants', async () => {
+  const [site, copy] = [await twoTenants(), await InProcessSite.open()];
+  await site.must(
+    `host add monitor ${BLUE} --tenant blue --path peer=/nodes/db --expose`,
+    'range replace 10.0.1.0/24@blue --allow /nodes --no-expose',
+  );
+  const folder = site.folderWith('.keep', '');
+  await site.must(`export ${folder}`);
+  await copy.must(`apply ${folder} --yes`);
+  expect(await passwordsAt(copy)).toEqual(['of-red']);
+  expect(await copy.read('10.0.1.1@blue', '/nodes/db/password')).toBe(null);
+  for (const one of [site, copy])
+    expect(await one.must(`apply ${folder} --yes`)).toContain('Nothing to change');
+  await copy.must(`apply ${copy.fileWith({ exposures: { monitor: {} } })} --yes`);
+  expect(await passwordsAt(copy)).toEqual([]);
+});
+
+test('--take-over of a table takes addresses, but no data of another tenant', async () => {
+  const site = await twoTenants();
+  const table = `${site.folderWith('hosts.csv', `name,address,tenant\ndb,${BLUE},blue\n`)}/hosts.csv`;
+  const line = `apply ${table} --tenant-column tenant --take-over --yes`;
+  expect(await site.run(line)).toEqual({ code: 4, output: expect.stringContaining('--take-data') });
+  await site.must(`${line} --take-data`);
+  expect(await passwordsAt(site)).toEqual(['of-red']);
+});
+
+test('a command leaves the overridden rules that it does not name', async () => {
+  const site = await InProcessSite.open();
+  const rules = [
+    { path: '/clusters', mode: 1 },
+    { path: '/clusters/*/env', mode: 0 },
+    { path: '/clusters/cl-1', mode: 1 },
+  ];
+  await site.node.write('PUT', '/v1/rule', { '10.0.0.1': rules, '10.0.0.2': rules });
+  await site.node.write('PUT', '/v1/mapping/10.0.0.1', { node: '/nodes/web' });
+  await site.must('put /clusters/cl-1/env/a 1', 'put /site/a 1');
+  for (const line of [
+    'host edit 10.0.0.2 --path site=/site',
+    'host add web 10.0.0.1 --take-over',
+    'host add web 10.0.0.3',
+    'host edit web --path site=/site',
+  ])
+    await site.must(line);
+  for (const address of ['10.0.0.1', '10.0.0.2'])
+    expect(await site.read(address, '/clusters/cl-1/env/a')).toBe('1');
+  await site.must('host edit web --forbid /clusters/*/env');
+  expect(await site.read('10.0.0.1', '/clusters/cl-1/env/a')).toBe(null);
+});
