@@ -8,7 +8,6 @@ import {
   send,
 } from '../../../examples/learner-capacity/fleet.ts';
 import { PREVIOUS_RELEASE } from '../../harness/previous-release.ts';
-import { until } from '../cells.mjs';
 import { CpuClock } from '../cpu-clock.ts';
 import { rotate, type SuiteOptions, untilIdle } from '../fleet/comparison.ts';
 import { Connection, isSuccess, PROXY } from '../fleet/connection.ts';
@@ -19,6 +18,8 @@ import { digits, printTable } from '../report.mjs';
 
 const CONNECTIONS = 32;
 const WAKES = 20;
+/** The distance between the numbers of two cases' hosts. */
+const HOSTS_PER_CASE = 2 ** 19;
 const PROFILE = { cloudInit: { 'user-data': `#cloud-config\n${'# padding\n'.repeat(100)}` } };
 const BOOT = ['', 'instance-id', 'hostname', 'local-ipv4'].map((name) => `/latest/meta-data/${name}`);
 
@@ -45,14 +46,20 @@ const fromOwnAddress = (n: number): FleetHost => ({ ...hostOf(n), addresses: [so
 const withProfile = (host: FleetHost) => ({ ...host, profiles: ['web'] });
 
 export const CASES: Readonly<Record<string, Case>> = {
-  'first read, open connection': { hosts: 18_000, run: read(SELF_AS_JSON) },
+  'first read, open connection': { hosts: 45_000, run: read(SELF_AS_JSON) },
   'first read, new connection': {
-    hosts: 9000,
+    hosts: 15_000,
     describe: fromOwnAddress,
     run: read({ type: 'crawl', paths: ['/self'] }),
   },
   'first read, text': { hosts: 4500, run: self('text/plain') },
   'first read, YAML': { hosts: 4500, run: self('application/yaml') },
+  'cached read': { hosts: 9000, run: readCached },
+  'wake and poll, shared value': { hosts: 1500, run: poll({ usesPatches: false, isOwn: false }) },
+  'wake and poll, shared value, patch': { hosts: 1500, run: poll({ usesPatches: true, isOwn: false }) },
+  'wake and poll, own value': { hosts: 1500, run: poll({ usesPatches: false, isOwn: true }) },
+  'wake and poll, own value, patch': { hosts: 1500, run: poll({ usesPatches: true, isOwn: true }) },
+  // These come last, because the first profile adds a query to the reads of all hosts.
   'first read, host with a profile': {
     hosts: 4500,
     describe: (n) => withProfile(hostOf(n)),
@@ -63,58 +70,28 @@ export const CASES: Readonly<Record<string, Case>> = {
     describe: (n) => withProfile(fromOwnAddress(n)),
     run: read({ type: 'crawl', paths: [...BOOT, '/latest/user-data'] }),
   },
-  'cached read': { hosts: 9000, run: readCached },
-  'wake and poll, shared value': { hosts: 1500, run: poll({ usesPatches: false, isOwn: false }) },
-  'wake and poll, shared value, patch': { hosts: 1500, run: poll({ usesPatches: true, isOwn: false }) },
-  'wake and poll, own value': { hosts: 1500, run: poll({ usesPatches: false, isOwn: true }) },
-  'wake and poll, own value, patch': { hosts: 1500, run: poll({ usesPatches: true, isOwn: true }) },
 };
 
 /** Sends the same requests to this build and to the previous release at the same moment, so noise affects both alike. */
 export async function measureReadCosts({ dir, scale, only = '' }: SuiteOptions): Promise<void> {
   const nodes = [await FleetNode.start(dir), await FleetNode.startPrevious(dir)];
-  const cases = planCases(scale).filter(({ name }) => name.includes(only));
   for (const node of nodes) {
-    await registerCases(node, cases);
-    await node.restart();
-    // A node checks all its rows soon after each start. That is not a cost of the reads.
-    const what = 'a consistency check';
-    await until(() => node.metric('metad_comparison_timestamp_seconds'), { everyMs: 500, what });
+    await node.register({ from: 0, count: 1 });
+    await send('PUT', `${urlOf(node.manage)}/v1/profiles/web`, PROFILE);
+    await send('PUT', `${urlOf(node.manage)}/v1/data/profiles/web`, { port: '8080', workers: '4' });
   }
-  await untilIdle(nodes);
-  await runCases(nodes, cases);
-  for (const { child } of nodes) await end(child, 'SIGKILL');
-}
-
-interface PlannedCase extends Pick<Case, 'run' | 'describe'>, Block {
-  readonly name: string;
-}
-
-export function planCases(scale: number): PlannedCase[] {
-  return Object.entries(CASES).map(([name, one], i) => ({
-    ...one,
-    name,
-    from: 1 + i * 2 ** 18,
-    count: 3 * Math.ceil((one.hosts * scale) / 3),
-  }));
-}
-
-export async function registerCases(node: FleetNode, cases: readonly PlannedCase[]): Promise<void> {
-  await node.register({ from: 0, count: 1 });
-  await send('PUT', `${urlOf(node.manage)}/v1/profiles/web`, PROFILE);
-  await send('PUT', `${urlOf(node.manage)}/v1/data/profiles/web`, { port: '8080', workers: '4' });
-  for (const one of cases) await node.register(one, one.describe);
-}
-
-export async function runCases(nodes: readonly Node[], cases: readonly PlannedCase[]): Promise<void> {
   const rows: string[][] = [];
-  for (const { name, from, count, run } of cases) {
-    const warm = count / 3;
-    await run(nodes, { from, count: warm });
-    const [own = 0, previous = 0] = await run(nodes, { from: from + warm, count: count - warm });
+  for (const [i, [name, { hosts, describe, run }]] of Object.entries(CASES).entries()) {
+    if (!name.includes(only)) continue;
+    const [from, third] = [1 + i * HOSTS_PER_CASE, Math.ceil((hosts * scale) / 3)];
+    await Promise.all(nodes.map((node) => node.register({ from, count: 3 * third }, describe)));
+    await untilIdle(nodes);
+    await run(nodes, { from, count: third });
+    const [own = 0, previous = 0] = await run(nodes, { from: from + third, count: 2 * third });
     rows.push([name, digits(own, 1), digits(previous, 1), digits(own / previous, 2)]);
   }
   printTable(['CPU µs per host', 'metad', PREVIOUS_RELEASE.version, 'ratio'], rows);
+  for (const { child } of nodes) await end(child, 'SIGKILL');
 }
 
 async function cpuOf(nodes: readonly Node[], count: number, work: () => Promise<unknown>): Promise<number[]> {
