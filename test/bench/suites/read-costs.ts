@@ -17,7 +17,8 @@ import { end } from '../processes.mjs';
 import { digits, printTable } from '../report.mjs';
 
 const CONNECTIONS = 32;
-const WAKES = 20;
+/** Enough for the compiler to finish its work during the warm-up. */
+const WAKES = 40;
 /** The distance between the numbers of two cases' hosts. */
 const HOSTS_PER_CASE = 2 ** 19;
 const PROFILE = { cloudInit: { 'user-data': `#cloud-config\n${'# padding\n'.repeat(100)}` } };

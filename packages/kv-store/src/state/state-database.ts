@@ -82,8 +82,8 @@ export class StateDatabase implements StateSource {
    */
   readInTurn<T>(atLeast: Version, query: (view: StateView) => T): T {
     return this.#reading(() => {
-      const { db, view } = this.#connection;
-      if (db.inTransaction && view.version() < atLeast) this.#endTransaction();
+      const { transaction, view } = this.#connection;
+      if (transaction.isOpen && view.version() < atLeast) this.#endTransaction();
       this.#endWithTurn();
       try {
         return this.#runQuery(query);
@@ -141,10 +141,11 @@ export class StateDatabase implements StateSource {
   }
 
   #runQuery<T>(query: (view: StateView) => T): T {
-    const { db, view, begin, verifyReads } = this.#connection;
-    if (!db.inTransaction) {
+    const { transaction, view, begin, verifyReads } = this.#connection;
+    if (!transaction.isOpen) {
       verifyReads();
       begin.run();
+      transaction.isOpen = true;
       view.renew();
     }
     const seen = query(view);
@@ -164,7 +165,9 @@ export class StateDatabase implements StateSource {
   }
 
   #endTransaction(): void {
-    const { db, end } = this.#connection;
+    const { db, transaction, end } = this.#connection;
+    if (!transaction.isOpen) return;
+    transaction.isOpen = false;
     // SQLite ends the transaction by itself after a disk error.
     if (db.open && db.inTransaction) end.run();
   }
@@ -173,6 +176,8 @@ export class StateDatabase implements StateSource {
 interface Connection {
   readonly file: string;
   readonly db: Database.Database;
+  /** A query that fails ends the transaction. Asking SQLite before each query would add a tenth to its cost. */
+  readonly transaction: { isOpen: boolean };
   readonly view: StateView;
   readonly verifyReads: () => void;
   readonly begin: Database.Statement<[]>;
@@ -183,10 +188,19 @@ function connect(file: string, cacheBytes: number | undefined): Connection {
   const db = openConnection(file);
   try {
     return namingFile(file, () => {
-      const view = new StateView(db, () => db.inTransaction);
+      const transaction = { isOpen: false };
+      const view = new StateView(db, () => transaction.isOpen);
       limitCache(db, cacheBytes);
       const verifyReads = prepareVerifiedReads(db);
-      return { file, db, view, verifyReads, begin: db.prepare('BEGIN'), end: db.prepare('COMMIT') };
+      return {
+        file,
+        db,
+        transaction,
+        view,
+        verifyReads,
+        begin: db.prepare('BEGIN'),
+        end: db.prepare('COMMIT'),
+      };
     });
   } catch (error) {
     db.close();

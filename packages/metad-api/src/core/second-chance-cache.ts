@@ -1,3 +1,6 @@
+import { randomInt } from 'node:crypto';
+import { hashOf } from './hash.ts';
+
 export interface Cached {
   /** The user of the cache sets this at each use. Eviction clears it, and spares the entry once. */
   isUsed: boolean;
@@ -10,6 +13,17 @@ export function takeIsIdle(entry: Cached): boolean {
   const { isUsed } = entry;
   entry.isUsed = false;
   return !isUsed;
+}
+
+/** The seed is random, so that no client can choose names that evict the entries of another client. */
+const KEY_SEED = randomInt(2 ** 30);
+
+/**
+ * Returns a key for the entry of a name, which is never negative. It is a hash, because V8 interns each new string that
+ * is used as the key of a Map. That takes up to 2 µs, a tenth of a read. The caller must compare the entry's name.
+ */
+export function keyOf(name: string, start = 0): number {
+  return hashOf(name, KEY_SEED + start) >>> 1;
 }
 
 /** Bounds the time of one eviction when all entries are in use. */

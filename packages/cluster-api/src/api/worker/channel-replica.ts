@@ -87,7 +87,7 @@ export class ChannelReplica implements Replica {
   /** The version of the last batch that the subscribers got. The state may be ahead of it. */
   #batchVersion: Version;
   /** How many times this thread has opened a replaced file. */
-  #replacements = 0n;
+  #replacements = 0;
   #isTakingReplacement = false;
 
   constructor(options: {
@@ -329,7 +329,7 @@ export class ChannelReplica implements Replica {
 
   #reopen(file: string): void {
     this.#database.reopen(file);
-    this.#replacements += 1n;
+    this.#replacements += 1;
     this.#post({ type: 'reopened' });
   }
 

@@ -85,7 +85,7 @@ export function wireFormOf(answer: Answer): WireForm {
 /** Returns all header fields except `Content-Type` and `Content-Length`. Names and values alternate. */
 export function fieldsOf({ headers, version }: Pick<Answer, 'headers' | 'version'>): readonly string[] {
   const fields: string[] = [];
-  for (const [name, value] of Object.entries(headers)) fields.push(name, value);
+  for (const name in headers) fields.push(name, headers[name] ?? '');
   if (version !== null) fields.push(VERSION_HEADER, String(version));
   return fields;
 }

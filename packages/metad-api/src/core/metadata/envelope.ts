@@ -1,4 +1,4 @@
-import type { Answer, Body } from '../http/answer.ts';
+import { type Answer, type Body, fieldsOf, prepared } from '../http/answer.ts';
 import { staleEtagOf } from '../http/etag.ts';
 import { ENVELOPE_HEADER } from '../http/headers.ts';
 import { CONTENT_TYPE } from '../http/negotiate.ts';
@@ -39,12 +39,8 @@ export function inEnvelope(
   }
   const start = `{"version":${version},"stale":${stale},${access ? `"access":"${access}",` : ''}${lastFields}`;
   const [value, bytes]: [Body, number] = isMissing ? ['null', 4] : [answer.body, answer.length];
-  return {
-    status,
-    contentType: CONTENT_TYPE.json,
-    body: typeof value === 'string' ? start + value + END : [Buffer.from(start), ...value, END_BYTES],
-    length: start.length + bytes + END.length,
-    version,
-    headers: { ...headers, [ENVELOPE_HEADER]: 'true' },
-  };
+  const body = typeof value === 'string' ? start + value + END : [Buffer.from(start), ...value, END_BYTES];
+  const length = start.length + bytes + END.length;
+  const fields = [...fieldsOf({ headers, version }), ENVELOPE_HEADER, 'true'];
+  return prepared({ status, contentType: CONTENT_TYPE.json, body, length, version, headers }, fields);
 }

@@ -3,7 +3,7 @@ import { closing, joinPath, ROOT, type StateView } from '@metad/kv-store/interna
 import type { Answer, Body } from '../http/answer.ts';
 import { neverGone, type Requester } from '../http/api-request.ts';
 import type { ReadNotes } from '../read/answer-keys.ts';
-import { renderResult } from '../render/render.ts';
+import { renderResult, textOf } from '../render/render.ts';
 import type { Replica } from '../replica.ts';
 import { nextTurn } from '../scheduler.ts';
 import { MAX_STEPS_AT_ONCE, QUERY_COST, StepMeter } from '../steps.ts';
@@ -249,5 +249,5 @@ function isSmaller(length: number, pages: LeafPages, entitlement: Entitlement, p
   const reader = new LeafReader(pages, { maxLeaves: length / MIN_LEAF_BYTES, maxBytes: length });
   const document = readMetadataAtOnce(reader, entitlement, path, null);
   if (document === null || document.type === 'missing') return document === null;
-  return length < Buffer.byteLength([...renderResult(document, { format: 'json', pretty: false })].join(''));
+  return length < Buffer.byteLength(textOf(renderResult(document, { format: 'json', pretty: false })));
 }

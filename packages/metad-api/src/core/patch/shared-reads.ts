@@ -1,8 +1,8 @@
 import type { Leaf, Version } from '@metad/kv-store';
 import { ERASED_SETTING, type StateView } from '@metad/kv-store/internal';
+import { hashOf } from '../hash.ts';
 import type { Answer, Body } from '../http/answer.ts';
 import type { LeafPages } from '../view/leaf-reader.ts';
-import { hashOf } from '../wait/change-stamps.ts';
 
 /** The capacity of each cache. */
 const MAX_CHARACTERS = 8 * 1024 * 1024;

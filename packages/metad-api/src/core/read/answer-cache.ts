@@ -1,14 +1,13 @@
-import { randomInt } from 'node:crypto';
 import type { Version } from '@metad/kv-store';
 import { STATUS_OF } from '../http/problem.ts';
-import { SecondChanceCache, takeIsIdle } from '../second-chance-cache.ts';
+import { keyOf, SecondChanceCache, takeIsIdle } from '../second-chance-cache.ts';
 import type { Entitlement } from '../view/entitlements.ts';
 import { type GuestAccess, guestAccessOf } from '../view/guest-access.ts';
 import { METADATA_LIMITS } from '../view/leaf-reader.ts';
 import { nameBelow } from '../view/readable-leaves.ts';
 import { sharedSourceAt } from '../view/scope.ts';
 import type { ChangeFeed } from '../wait/change-feed.ts';
-import { type ChangeStamps, hashOf, type Slots, slotOf, slotsOfPaths } from '../wait/change-stamps.ts';
+import { type ChangeStamps, type Slots, slotOf, slotsOfPaths } from '../wait/change-stamps.ts';
 import { isEmbedded, type RequestedResource } from './answer-keys.ts';
 import { type CachedPart, type Entry, Fragment, type NewPart, type Part } from './fragment.ts';
 
@@ -65,24 +64,14 @@ function formCodeOf(resource: RequestedResource): number {
   return FORMATS[form.format] + (form.pretty ? 4 : 0) + (isEmbedded(resource) ? 8 : 0);
 }
 
-/**
- * The seed of the hashes is random, so that no client can choose paths that evict the cached responses of another
- * client.
- */
-const HASH_SEED = randomInt(2 ** 30);
-
-/**
- * The key of a cached response in the cache. It is a hash, because V8 interns each new string that is used as the key
- * of a Map. That takes up to 2 µs, a tenth of a read. Responses with equal hashes only evict each other: `isFor` tells
- * them apart.
- */
+/** Responses with equal keys only evict each other: `isFor` tells them apart. */
 export function cachedAnswerKey(client: string, resource: RequestedResource): number {
-  return hashOf(resource.path, hashOf(client, HASH_SEED + formCodeOf(resource))) >>> 1;
+  return keyOf(resource.path, keyOf(client, formCodeOf(resource)));
 }
 
 /** The hash of a fragment's key. It is negative, so it never equals the key of a cached response. */
 export function fragmentHash(key: string): number {
-  return ~(hashOf(key, HASH_SEED) >>> 1);
+  return ~keyOf(key);
 }
 
 /** The memory of an entry besides its key and its body, measured on Node.js 26. */

@@ -116,7 +116,7 @@ export class Freshness {
 
   /** Enforces the `maxLag` of the client's network, and `X-Metad-Stale: refuse`. This code runs for every read. */
   admit(request: ApiRequest, client: string | null): FreshnessResult {
-    if (this.isStale && refusesStale(request)) return this.findProblem() ?? STALE;
+    if (refusesStale(request) && this.isStale) return this.findProblem() ?? STALE;
     const maxLagMs = this.#lagLimitMs(client, null);
     return maxLagMs === null ? null : this.ensureLag(maxLagMs);
   }

@@ -9,7 +9,7 @@ import type { Problem, Refused } from '../http/problem.ts';
 import { buildBody } from '../render/body-builder.ts';
 import { errorAnswer } from '../render/error-answer.ts';
 import type { ReadResult } from '../render/read-result.ts';
-import { problemAnswer, renderResult } from '../render/render.ts';
+import { problemAnswer, renderResult, textOf } from '../render/render.ts';
 import { scheduler } from '../scheduler.ts';
 import { finishWithin, MAX_STEPS_AT_ONCE, type Steps, watched } from '../steps.ts';
 import { METADATA_LIMITS, type ReadLimits } from '../view/leaf-reader.ts';
@@ -127,9 +127,7 @@ export class ReadScheduler {
     if (result.type === 'made' || result.type === 'problem')
       return kept(finishedAnswerOf(result, question), question);
     const unchanged = question.unchanged?.() ?? null;
-    return (
-      unchanged ?? kept(answerShowing([...renderResult(result, question.form)].join(''), question), question)
-    );
+    return unchanged ?? kept(answerShowing(textOf(renderResult(result, question.form)), question), question);
   }
 }
 

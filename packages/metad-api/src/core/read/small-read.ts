@@ -1,8 +1,9 @@
 import { isAtOrBelow } from '@metad/kv-store/internal';
+import { hashOf } from '../hash.ts';
 import { type Answer, answerOf } from '../http/answer.ts';
 import { tagHeaders } from '../http/headers.ts';
 import { Position } from '../render/fields.ts';
-import { problemAnswer, renderResult } from '../render/render.ts';
+import { problemAnswer, renderResult, textOf } from '../render/render.ts';
 import { finishWithin } from '../steps.ts';
 import type { Access } from '../view/access.ts';
 import { bootAt } from '../view/cloud-init.ts';
@@ -10,7 +11,6 @@ import { LeafReader, METADATA_LIMITS } from '../view/leaf-reader.ts';
 import { belowSelf, findMapped, keysByName, type MappedKey, SELF } from '../view/mapping.ts';
 import { readGroup, readMetadata } from '../view/metadata-read.ts';
 import { onlySourceOf } from '../view/scope.ts';
-import { hashOf } from '../wait/change-stamps.ts';
 import { fieldKey, type MetadataQuery } from './answer-keys.ts';
 import { fieldPart, inFieldOrder, SMALL_BRANCH } from './branch-renderer.ts';
 import type { Part } from './fragment.ts';
@@ -68,7 +68,7 @@ export function readSmall(
   const found = finishWithin(readMetadata(reader, entitlement, path, null), 1);
   if (found === null || reader.isOverLimit) return null;
   if (found.type === 'missing') return problemAnswer(MISSING, form, version);
-  const body = [...renderResult(found, form)].join('');
+  const body = textOf(renderResult(found, form));
   return answerOf({ form, body, version, headers: tagHeaders(version, form.format) });
 }
 
@@ -88,7 +88,7 @@ function readKeys(
     if (own.some(({ targets }) => requested.isFirst(targets, '/'))) {
       const tree = finishWithin(readGroup(reader, access, { keys: own, as: '' }), 1);
       if (tree === null || reader.isOverLimit) return null;
-      fields.push([name, fieldPart(tree, [...position.render(tree)].join(''), { name, position, reader })]);
+      fields.push([name, fieldPart(tree, textOf(position.render(tree)), { name, position, reader })]);
     } else {
       const fragment = cache.fragment(fieldKey(own, position, access), version);
       if (fragment === undefined) return null;

@@ -30,6 +30,13 @@ export function* renderResult(
   else yield* writeTree(found, writerOf(form));
 }
 
+/** Joins the pieces of a small text. */
+export function textOf(pieces: Generator<string>): string {
+  let text = '';
+  for (const piece of pieces) text += piece;
+  return text;
+}
+
 export function writerOf(form: Form, depth = 0): DocumentWriter {
   return form.format === 'yaml' ? new YamlWriter(depth) : new JsonWriter(form, depth);
 }

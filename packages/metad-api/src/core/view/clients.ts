@@ -1,6 +1,6 @@
 import type { Version } from '@metad/kv-store';
 import type { StateView } from '@metad/kv-store/internal';
-import { SecondChanceCache, takeIsIdle } from '../second-chance-cache.ts';
+import { keyOf, SecondChanceCache, takeIsIdle } from '../second-chance-cache.ts';
 import type { BootViews } from './boot-views.ts';
 import { Client } from './client.ts';
 import {
@@ -20,7 +20,7 @@ export const RECORDS_PER_ENTITLEMENT = 8;
 const MAX_DRAFT_WEIGHT = 4;
 /** Enough to keep a draft from a new connection to its first read, or between two reads in a row. */
 const MAX_DRAFTS = 256;
-const RECORDS_PER_SWEEP = 4000;
+const RECORDS_PER_SWEEP = 2000;
 
 /** Keeps one `Client` record for each recent client. A write never searches the records. */
 export class Clients {
@@ -32,7 +32,7 @@ export class Clients {
   /** Counts the replacements of the state. A repair replaces the rows without a new version. */
   epoch = 0;
   readonly #maxEntitlements: number;
-  readonly #records: SecondChanceCache<string, Client>;
+  readonly #records: SecondChanceCache<number, Client>;
   readonly #pinned = new Map<string | null, Client>();
   readonly #unidentified = new Client(null, this);
   /** The clients that got the last drafts, as a ring. */
@@ -64,15 +64,17 @@ export class Clients {
   /** Finds or creates a record. It reads nothing from the state. This code runs for every read. */
   of(name: string | null): Client {
     if (name === null) return this.#unidentified;
-    const known = this.#records.get(name) ?? this.#pinned.get(name);
+    const key = keyOf(name);
+    const cached = this.#records.get(key);
+    const known = cached?.name === name ? cached : this.#pinned.get(name);
     if (known !== undefined) {
-      known.isUsed = true;
+      // A pinned record needs no space in the cache.
+      known.isUsed = !isPinned(known);
       return known;
     }
     // The name may be a slice, which would keep a long header in memory.
-    const copy = Buffer.from(name).toString();
-    const client = new Client(copy, this);
-    this.#records.set(copy, client, 1);
+    const client = new Client(Buffer.from(name).toString(), this);
+    this.#records.set(key, client, 1);
     return client;
   }
 
@@ -123,7 +125,7 @@ export class Clients {
     if (client.name === null) return;
     // One change for all clients must not halve the capacity.
     const weight = Math.max(weightOf(grant, this.#maxEntitlements), earlier);
-    this.#records.set(client.name, client, RECORDS_PER_ENTITLEMENT * weight);
+    this.#records.set(keyOf(client.name), client, RECORDS_PER_ENTITLEMENT * weight);
   }
 }
 

@@ -1,4 +1,5 @@
 import type { Change, Version } from '@metad/kv-store';
+import { FNV_PRIME, hashOf } from '../hash.ts';
 import { NETWORK_NAME } from '../http/client-name.ts';
 
 /** The slots for paths. With fewer slots, a thousand writes a second would invalidate too many unrelated entries. */
@@ -7,7 +8,6 @@ const SLOTS = 2 ** 20;
 const CLIENT_SLOTS = 2 ** 19;
 
 const SLASH = 0x2f;
-const FNV_PRIME = 16_777_619;
 /** The initial hash value for each kind of name. */
 const START = { path: 0x811c_9dc5 | 0, client: 0x1b87_3593, network: 0x2545_f491 } as const;
 
@@ -95,13 +95,6 @@ export class ChangeStamps {
 export function slotOf(kind: keyof typeof START, name: string): number {
   const slot = slotAt(hashOf(name, START[kind]));
   return kind === 'path' ? slot : SLOTS + (slot % CLIENT_SLOTS);
-}
-
-/** FNV-1a, continued from `start`. */
-export function hashOf(text: string, start: number): number {
-  let hash = start;
-  for (let i = 0; i < text.length; i += 1) hash = Math.imul(hash ^ text.charCodeAt(i), FNV_PRIME);
-  return hash;
 }
 
 export function slotsOfPaths(paths: readonly string[]): Slots {
