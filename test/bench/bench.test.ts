@@ -51,6 +51,7 @@ const TABLES = {
   memory: ['An empty node has', 'hosts', '1000 hosts'],
   ...(whyNoPreviousRelease() === null && {
     join: ['100 hosts', '10 learners at once', 'one host and'],
+    'read-costs': ['CPU µs per host', 'first read, new connection', 'wake and poll', 'five boot files'],
     release: ['peak RSS', 'CPU of a cached read', 'time of a backup'],
   }),
   learners: ['learners that join', 'learners that follow', 'learners with a waiter'],

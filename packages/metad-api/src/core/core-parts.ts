@@ -2,7 +2,7 @@ import type { Version } from '@metad/kv-store';
 import type { ApiRequest } from './http/api-request.ts';
 import { Budget } from './http/budget.ts';
 import { Transfers } from './http/transfers.ts';
-import { EventStreams } from './metadata/event-stream.ts';
+import { EventStreams } from './metadata/event-streams.ts';
 import { GuestConsistency } from './metadata/guest-consistency.ts';
 import { RestoreHold, type RestoreHoldOptions } from './metadata/restore-hold.ts';
 import { StaleGuard, type StaleGuardOptions } from './metadata/stale-guard.ts';
@@ -92,18 +92,16 @@ export function createCoreParts(state: StateParts, options: CoreOptions = {}): C
   const catchUp = catchUpWith(() => feed.version, settings.catchUpTimeoutMs);
   const feedCatchUp = catchUpWith(() => feed.publishedVersion, PUBLISH_TIMEOUT_MS);
   const waiters = new Waiters({ feed, clients, clock, random });
-  const streams = new EventStreams({ feed, waiters, clock, random });
   const staleness = new Staleness(replica, clock, options.staleAfterMs);
   const freshness = new Freshness({ replica, feed, catchUp, clock, staleness, maxLagOf });
   const staleGuard = new StaleGuard({ ...options, freshness, staleness, clients, restoreHold });
   const barriers = new SharedBarriers({ ...options, freshness, staleness, clock });
   const scheduler = new ReadScheduler({ state: replica.state, feed, clock }, settings.maxWaiters);
-  return {
+  const parts = {
     ...state,
     catchUp,
     feedCatchUp,
     waiters,
-    streams,
     staleness,
     freshness,
     staleGuard,
@@ -118,6 +116,11 @@ export function createCoreParts(state: StateParts, options: CoreOptions = {}): C
       maxSentBytes: settings.maxSentBytes,
     }),
     patches: new PatchReader({ replica, feed, feedCatchUp }),
+  };
+  const streams = new EventStreams({ ...parts, random });
+  return {
+    ...parts,
+    streams,
     stop() {
       for (const part of [feed, staleness, restoreHold, waiters, streams, catchUp, feedCatchUp]) part.stop();
     },

@@ -1,41 +1,25 @@
 import type { Version } from '@metad/kv-store';
 import { assert } from '@metad/raft-core';
-import type { Answer } from '../http/answer.ts';
 import type { EventSink } from '../http/api-request.ts';
+import type { BudgetAccount } from '../http/budget.ts';
 import { inBatches } from '../http/node-http.ts';
-import type { Problem } from '../http/problem.ts';
-import type { ClientCopy } from '../patch/client-copy.ts';
+import type { Transfers } from '../http/transfers.ts';
 import { isEmptyPatch, patchStreamEvent } from '../patch/patch-answer.ts';
+import { checkInTurn, type FreshnessResult } from '../read/freshness.ts';
 import { scheduler } from '../scheduler.ts';
-import type { ChangeFeed } from '../wait/change-feed.ts';
-import { type Clock, Deadlines, type Timed } from '../wait/deadlines.ts';
-import type { Waiters } from '../wait/waiters.ts';
-import type { WaitEnd, WaitListener, WaitQuery, Watch } from '../wait/watch.ts';
+import type { Timed } from '../wait/deadlines.ts';
+import type { WaitEnd, WaitListener, Watch } from '../wait/watch.ts';
+import type { Read, ReaderParts } from './guest-reader.ts';
+import type { StaleGuard } from './stale-guard.ts';
 import { heartbeat, OPENING, STOPPING, type StateEvent, stateEventOf } from './state-event.ts';
 
-interface StreamRequest extends WaitQuery {
-  /** The version that the client has seen; null for none. */
-  readonly since: Version | null;
-  readonly jitterMs: number;
-  /** Header fields of the response: alternating names and values. */
-  readonly fields: readonly string[];
-  /** Set if the client has requested patches. */
-  readonly copy: ClientCopy | null;
-  /** Reads what the client sees now: compact JSON or a patch with status 200, or 404. Any other status ends the stream. */
-  read(): Answer | Promise<Answer>;
-  /** Reserves memory for a response until the returned function is called. Returns null if the budget is exhausted. */
-  admit(answer: Answer): (() => void) | null;
-  /**
-   * Closes the stream if its permit has ended, because the client has no valid session token or its address has a new
-   * owner.
-   */
-  checkPermit(): void;
-  /** Returns why this node must not serve the stream any longer; null if it may. */
-  findProblem(): Problem | null | Promise<Problem | null>;
-  onGone(listener: () => void): () => void;
-  /** Called once, when the stream has ended. */
-  onClosed(): void;
+export interface StreamParts
+  extends Pick<ReaderParts, 'feed' | 'freshness' | 'reader' | 'patches' | 'waiters'> {
+  readonly staleGuard: StaleGuard;
+  readonly transfers: Transfers;
 }
+
+const EVENT_FORM = { format: 'json', pretty: false } as const;
 
 /** A client that reads nothing during this many heartbeats is disconnected. */
 const MAX_UNREAD_HEARTBEATS = 4;
@@ -52,9 +36,10 @@ const MAX_UNREAD_HEARTBEATS = 4;
 export class EventStream implements Timed, WaitListener {
   /** The deadline of the next heartbeat. */
   deadlineSlot: number | null = null;
-  readonly fields: readonly string[];
-  readonly #request: StreamRequest;
-  readonly #streams: EventStreams;
+  readonly #read: Read;
+  readonly #account: BudgetAccount;
+  readonly #checkLag: () => FreshnessResult;
+  readonly #parts: StreamParts;
   readonly #closed = Promise.withResolvers<void>();
   #sink: EventSink | null = null;
   #watch: Watch | null = null;
@@ -73,12 +58,18 @@ export class EventStream implements Timed, WaitListener {
   /** While the client is blocked: the version of the last state that has left this process. */
   #flushedVersion: number;
 
-  constructor(request: StreamRequest, streams: EventStreams) {
-    this.fields = request.fields;
-    this.#request = request;
-    this.#streams = streams;
-    this.#lastId = request.since;
-    this.#writtenVersion = this.#flushedVersion = request.since ?? 0;
+  /** `since` is the version that the client has seen; null for none. */
+  constructor(
+    read: Read,
+    { since, account }: { since: Version | null; account: BudgetAccount },
+    parts: StreamParts,
+  ) {
+    this.#read = { ...read, form: EVENT_FORM, isEvent: true };
+    this.#account = account;
+    this.#checkLag = parts.freshness.streamCheck(read.client.name, read.response.options.demand.maxLagMs);
+    this.#parts = parts;
+    this.#lastId = since;
+    this.#writtenVersion = this.#flushedVersion = since ?? 0;
   }
 
   /** For the request log: the client has been sent every change up to this version. See `OpenRequest`. */
@@ -94,17 +85,14 @@ export class EventStream implements Timed, WaitListener {
   /** Resolves when the client or this node has closed the stream. */
   async run(sink: EventSink): Promise<void> {
     this.#sink = sink;
-    this.#streams.add(this);
-    const stopWatchingClient = this.#request.onGone(() => this.#finish('gone'));
+    const stopWatchingClient = this.#read.response.request.onGone(() => this.#finish('gone'));
     try {
       this.#write(sink, OPENING);
-      if (this.#request.since === null) void this.#sendNext('changed');
-      else this.#waitAfter(this.#request.since);
+      if (this.#lastId === null) void this.#sendNext('changed');
+      else this.#waitAfter(this.#lastId);
       await this.#closed.promise;
     } finally {
       stopWatchingClient();
-      this.#streams.delete(this);
-      this.#request.onClosed();
     }
     if (this.#end === 'stopped') this.#endWith(STOPPING);
   }
@@ -134,33 +122,41 @@ export class EventStream implements Timed, WaitListener {
   async beat(): Promise<void> {
     const sink = this.#sink;
     // If the address has a new owner, the heartbeat must not carry an id from after that handover.
-    if (this.#end === null) this.#request.checkPermit();
+    if (this.#end === null) this.#read.response.checkPermit();
     if (sink === null || this.#end !== null) return;
     if (this.#isBlocked) {
       this.#unreadHeartbeats += 1;
       if (this.#unreadHeartbeats === MAX_UNREAD_HEARTBEATS) sink.destroy();
       return;
     }
-    const { copy } = this.#request;
+    const { copy } = this.#read.response;
     const id = this.#advanceEventId();
     // In a stream of patches, the last id must remain the cursor that the next patch repeats as its base.
     if (!this.#isWithinEvent) this.#write(sink, heartbeat(copy === null ? id : null));
-    if (this.#watch !== null && copy?.fault === 'expired') this.#streams.waiters.end(this.#watch, 'changed');
-    if ((await this.#request.findProblem()) !== null) this.stop();
+    if (this.#watch !== null && copy?.fault === 'expired') this.#parts.waiters.end(this.#watch, 'changed');
+    if ((await this.#findProblem()) !== null) this.stop();
+  }
+
+  /** Returns why this node must not serve the stream any longer; null if it may. */
+  #findProblem(): FreshnessResult {
+    const { request, caller } = this.#read.response;
+    return checkInTurn(this.#checkLag(), () => caller && this.#parts.staleGuard.check(request, caller));
   }
 
   #waitAfter(since: Version | null): void {
     if (this.#end !== null || since === null) this.#closed.resolve();
     else {
       this.#writtenVersion = since;
-      const options = { since, jitterMs: this.#request.jitterMs, timeoutMs: Number.POSITIVE_INFINITY };
-      this.#watch = this.#streams.waiters.hold(this.#request, options, this);
+      const { jitterMs } = this.#read.response.options;
+      const options = { since, jitterMs, timeoutMs: Number.POSITIVE_INFINITY };
+      this.#watch = this.#parts.waiters.hold(this.#read, options, this);
     }
   }
 
   onWaitEnd(end: WaitEnd, unchangedUntil: number): void {
     this.#watch = null;
-    if (this.#request.copy !== null) this.#request.copy.unchangedUntil = unchangedUntil;
+    const { copy } = this.#read.response;
+    if (copy !== null) copy.unchangedUntil = unchangedUntil;
     void this.#sendNext(end);
   }
 
@@ -169,7 +165,7 @@ export class EventStream implements Timed, WaitListener {
       if (end !== 'changed') this.#finish(end);
       if (this.#isBlocked) await this.#untilWritable();
       // The condition of this node may have changed during the wait.
-      const problem = this.#end === null ? this.#request.findProblem() : null;
+      const problem = this.#end === null ? this.#findProblem() : null;
       if (problem !== null && (await problem) !== null) this.stop();
       this.#waitAfter(this.#end === null && this.#sink !== null ? await this.#sendState(this.#sink) : null);
     } catch (error) {
@@ -191,20 +187,31 @@ export class EventStream implements Timed, WaitListener {
    * last event, because a wait may end without a visible change.
    */
   async #sendState(sink: EventSink): Promise<Version | null> {
-    const read = this.#request.read();
+    const { reader, patches } = this.#parts;
+    const { response } = this.#read;
+    const { copy, request } = response;
+    response.noteProgress();
+    const patch = copy && patches.read(this.#read, copy, request);
+    const read = (patch instanceof Promise ? await patch : patch) ?? reader.readForGuest(this.#read, request);
     const answer = read instanceof Promise ? await read : read;
     if (answer.status !== 200 && answer.status !== 404) {
       this.stop();
       return null;
     }
     assert(answer.version !== null, 'a state has a version');
-    const { copy } = this.#request;
     const event = copy === null ? await stateEventOf(answer) : null;
-    if (this.#end === null) this.#request.checkPermit();
+    if (this.#end === null) response.checkPermit();
     const isKnown = event === null ? isEmptyPatch(answer) : event.digest === this.#lastDigest;
     if (this.#end !== null || isKnown) return answer.version;
-    const release = this.#request.admit(answer);
-    if (release === null) {
+    // The event's memory is reserved only until it is written.
+    let release = (): void => undefined;
+    const problem = this.#parts.transfers.admit(answer, {
+      claimant: this.#account,
+      onDone: (listener) => (release = listener),
+      sentMark: () => request.sentMark?.() ?? 0,
+      disconnect: () => request.disconnect?.(),
+    });
+    if (problem !== null) {
       this.stop();
       return answer.version;
     }
@@ -246,7 +253,7 @@ export class EventStream implements Timed, WaitListener {
   #advanceEventId(): Version | null {
     // Once the wait has ended, there may be a change that is not sent yet.
     if (this.#watch?.state !== 'waiting') return null;
-    const version = this.#streams.settledVersion;
+    const version = this.#parts.feed.settledVersion;
     if (version === null || (this.#lastId !== null && version <= this.#lastId)) return null;
     this.#lastId = this.#writtenVersion = version;
     return version;
@@ -266,53 +273,7 @@ export class EventStream implements Timed, WaitListener {
   #finish(end: WaitEnd): void {
     if (this.#end !== null) return;
     this.#end = end;
-    if (this.#watch !== null) this.#streams.waiters.end(this.#watch, end);
+    if (this.#watch !== null) this.#parts.waiters.end(this.#watch, end);
     this.#unblock?.();
-  }
-}
-
-/** Proxies close connections that are idle for about a minute. */
-const HEARTBEAT_MS = 15_000;
-
-/** The open streams of one node. Their heartbeats share one timer. */
-export class EventStreams {
-  readonly waiters: Waiters;
-  readonly #feed: ChangeFeed;
-  readonly #random: () => number;
-  readonly #open = new Set<EventStream>();
-  readonly #heartbeats: Deadlines<EventStream>;
-
-  constructor(options: {
-    readonly feed: ChangeFeed;
-    readonly waiters: Waiters;
-    readonly clock: Clock;
-    readonly random: () => number;
-  }) {
-    this.waiters = options.waiters;
-    this.#feed = options.feed;
-    this.#random = options.random;
-    this.#heartbeats = new Deadlines(options.clock, (stream) => {
-      this.#heartbeats.add(stream, HEARTBEAT_MS);
-      void stream.beat();
-    });
-  }
-
-  get settledVersion(): Version | null {
-    return this.#feed.settledVersion;
-  }
-
-  add(stream: EventStream): void {
-    this.#open.add(stream);
-    // Streams that open together must not send their heartbeats together.
-    this.#heartbeats.add(stream, HEARTBEAT_MS * this.#random());
-  }
-
-  delete(stream: EventStream): void {
-    this.#open.delete(stream);
-    this.#heartbeats.delete(stream);
-  }
-
-  stop(): void {
-    for (const stream of [...this.#open]) stream.stop();
   }
 }

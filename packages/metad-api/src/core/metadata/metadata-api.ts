@@ -9,21 +9,21 @@ import { PLAIN_TEXT } from '../render/error-answer.ts';
 import type { Caller } from '../view/caller.ts';
 import { FAVICON } from '../view/mapping.ts';
 import { Admission, type AdmissionParts } from './admission.ts';
+import type { EventStreams } from './event-streams.ts';
 import { GuestReader, type Read } from './guest-reader.ts';
 import { LongPoll, type PollParts } from './long-poll.ts';
 import { OpenPermits } from './open-permits.ts';
 import { PendingResponse, type Reply, type ResponseParts } from './pending-response.ts';
 import { Permits } from './permits.ts';
 import { PREFLIGHT, type RouteResult } from './request-kinds.ts';
-import { type OpenerParts, StreamOpener } from './stream-opener.ts';
 
 /** The optional parts come from features, and `metad-apps.ts` connects them. */
 interface MetadataParts
   extends AdmissionParts,
-    OpenerParts,
     Omit<PollParts, 'admission' | 'guestReader'>,
     Omit<ResponseParts, 'crossOrigin' | 'permits' | 'openPermits'> {
   readonly observer: Observer;
+  readonly streams: EventStreams;
   /** Serves the routes that features add, such as requests for tokens. */
   readonly route?: (response: PendingResponse, caller: Caller) => RouteResult;
   readonly onIgnoredVersion?: ((client: string | null, parameter: string) => void) | undefined;
@@ -36,7 +36,6 @@ export class MetadataApi {
   readonly #parts: MetadataParts;
   readonly #admission: Admission;
   readonly #reader: GuestReader;
-  readonly #streamOpener: StreamOpener;
   readonly #responseParts: ResponseParts;
   readonly #pollParts: PollParts;
 
@@ -44,7 +43,6 @@ export class MetadataApi {
     this.#parts = parts;
     this.#admission = new Admission(parts);
     this.#reader = new GuestReader(parts, this.#admission);
-    this.#streamOpener = new StreamOpener(parts);
     const origins = parts.settings.allowedOrigins;
     const crossOrigin = origins.length > 0 ? createCrossOrigin(origins) : null;
     const permits = new Permits(parts);
@@ -130,15 +128,14 @@ export class MetadataApi {
       response,
     };
 
-    if (options.isStream) return this.#streamOpener.open(read).then((opened) => this.#unwrap(opened, form));
+    if (options.isStream) return this.#parts.streams.open(read).then((opened) => this.#unwrap(opened, form));
     if (timeoutMs !== null) {
       if (options.ignoredVersion !== null) onIgnoredVersion?.(client.name, options.ignoredVersion);
       return new LongPoll(read, this.#pollParts).begin(timeoutMs);
     }
     if (options.ignoredWait !== null) onIgnoredWait?.(client.name, options.ignoredWait);
     // 4 and 5. Take the response from the cache, or read it. `PendingResponse.send` is step 6.
-    const check = options.hasOptions ? consistency.ensure(response) : freshness.findProblem();
-    return this.#reader.answerAfter(check, read);
+    return this.#reader.answerAfter(consistency.ensure(response), read);
   }
 
   #unwrap<T>(result: Checked<T>, form: Form): T | Answer {

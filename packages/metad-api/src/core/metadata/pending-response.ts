@@ -2,7 +2,7 @@ import type { Version } from '@metad/kv-store';
 import { isAtOrBelow } from '@metad/kv-store/internal';
 import { assert } from '@metad/raft-core';
 import { type Answer, CONNECTION_RESET, withFields } from '../http/answer.ts';
-import type { ApiRequest, ResponseWriter } from '../http/api-request.ts';
+import type { ApiRequest, EventSink, ResponseWriter } from '../http/api-request.ts';
 import {
   CACHE_HEADERS,
   type CrossOrigin,
@@ -31,7 +31,6 @@ import type { Caller } from '../view/caller.ts';
 import type { Client } from '../view/client.ts';
 import { FAVICON, SELF } from '../view/mapping.ts';
 import { inEnvelope } from './envelope.ts';
-import type { EventStream } from './event-stream.ts';
 import { WRONG_PORT } from './mistake-fields.ts';
 import type { OpenPermits } from './open-permits.ts';
 import type { Permit, PermitEnd, PermitParts, Permits } from './permits.ts';
@@ -53,6 +52,11 @@ export interface ResponseParts extends PermitParts {
   readonly adaptForProxy?: (answer: Answer, caller: Caller) => Answer;
 }
 
+interface Stream extends OpenRequest {
+  run(sink: EventSink): Promise<void>;
+  withdraw(lastEvent: string): void;
+}
+
 /** Null if a long poll or a stream responds later. */
 export type Reply = Answer | null | Promise<Answer | null>;
 
@@ -64,7 +68,7 @@ export type Reply = Answer | null | Promise<Answer | null>;
  * needs a new session token, or at a handover: when its address gets another owner. The request is then withdrawn: it
  * gets a refusal instead.
  */
-export class PendingResponse implements ObservedRequest, ReadNotes {
+export class PendingResponse implements ObservedRequest {
   readonly request: ApiRequest;
   /** The canonical path. Null if the target is invalid, and `pathProblem` then says why. */
   readonly path: string | null;
@@ -118,7 +122,7 @@ export class PendingResponse implements ObservedRequest, ReadNotes {
     return new URLSearchParams(this.request.target.replace(/^[^?]*/, ''));
   }
 
-  get claim(): ObservedRequest['claim'] {
+  get claim(): ReadOptions['claim'] {
     return this.options.claim;
   }
 
@@ -254,28 +258,25 @@ export class PendingResponse implements ObservedRequest, ReadNotes {
     this.#send(errorAnswer(problemOfError(error), null));
   }
 
-  /** Sends the events of `stream` until it ends. */
-  stream(stream: EventStream): void {
-    const fields = [...stream.fields, ...this.#commonFields()];
-    this.noteOpen('stream', stream);
-    const sink = this.#writer.open(fields, this.#exchange.requestId);
-    this.#hasBegun = true;
-    this.#onWithdrawn = (end) =>
-      stream.withdraw(end === 'tokenNeeded' ? STOPPING : handoverEvent(this.#versionBeforeHandover));
-    stream
-      .run(sink)
-      .finally(() => {
-        this.#stopWatchingPermit();
-        this.#parts.recorder?.release(this);
-      })
-      .then(
-        () => this.#exchange.end(STREAM_ROUTE, 200),
-        (error: unknown) => {
-          this.#exchange.fail(error);
-          this.#exchange.end(STREAM_ROUTE, 500);
-          sink.destroy();
-        },
-      );
+  /** Sends the events of `stream` until it ends. Never rejects. `fields` are header fields: alternating names and values. */
+  async stream(stream: Stream, fields: readonly string[]): Promise<void> {
+    let sink: EventSink | null = null;
+    try {
+      this.noteOpen('stream', stream);
+      sink = this.#writer.open([...fields, ...this.#commonFields()], this.#exchange.requestId);
+      this.#hasBegun = true;
+      this.#onWithdrawn = (end) =>
+        stream.withdraw(end === 'tokenNeeded' ? STOPPING : handoverEvent(this.#versionBeforeHandover));
+      await stream.run(sink);
+      this.#exchange.end(STREAM_ROUTE, 200);
+    } catch (error) {
+      this.fail(error);
+      if (sink === null) return;
+      this.#exchange.end(STREAM_ROUTE, 500);
+      sink.destroy();
+    }
+    this.#stopWatchingPermit();
+    this.#parts.recorder?.release(this);
   }
 
   /** Has this request withdrawn as soon as its permit ends. */

@@ -3,7 +3,7 @@ import type { Claim } from '../../client/claim.ts';
 import type { ApiRequest } from '../http/api-request.ts';
 import { readEtags } from '../http/etag.ts';
 import { type Form, type Format, negotiate, prefersEvents } from '../http/negotiate.ts';
-import { type Checked, ok, type Problem } from '../http/problem.ts';
+import type { Checked, Problem } from '../http/problem.ts';
 import {
   ANY_STATE,
   type Demand,
@@ -25,14 +25,20 @@ import { heldVersion } from '../read/conditional.ts';
 import type { MetadSettings } from '../settings.ts';
 import type { RequestRecorder } from './request-recorder.ts';
 
+interface OptionParts {
+  readonly settings: MetadSettings;
+  readonly recorder?: Pick<RequestRecorder, 'readClaim'>;
+}
+
+const NO_QUERY = new URLSearchParams();
+const PLAIN: Partial<Record<Format, ReadOptions>> = {};
+
 /** What the query and the headers of a request to the metadata port ask for. */
-export interface ReadOptions {
+export class ReadOptions {
   readonly form: Form;
   /** The first invalid option. That option has its default value. */
-  readonly problem: Problem | null;
+  problem: Problem | null = null;
   readonly hasQuery: boolean;
-  /** False if neither a query nor a header specifies anything but the format. */
-  readonly hasOptions: boolean;
   readonly isStream: boolean;
   /** Whether the request has `wait=true`, and is not a stream. */
   readonly isLongPoll: boolean;
@@ -65,107 +71,75 @@ export interface ReadOptions {
   readonly ignoredWait: string | null;
   /** The guest's statement that it has applied a version, or has failed to apply it. */
   readonly claim: Claim | null;
+
+  constructor(request: ApiRequest, query: URLSearchParams, { settings, recorder }: OptionParts) {
+    const { method } = request;
+    const accept = request.header('accept');
+    const isRead = method === 'GET' || method === 'HEAD';
+    const isStream = prefersEvents(accept);
+    const isLongPoll = !isStream && isWait(query);
+    this.isStream = isStream;
+    this.isLongPoll = isLongPoll;
+    this.staysOpen = method === 'GET' && (isLongPoll || isStream);
+    this.hasQuery = query !== NO_QUERY;
+    const wantsEnvelope = isRead && !isStream && this.#take(readSwitch(query, 'envelope'), false);
+    const wantsPatches = isRead && this.#take(readSwitch(query, 'patch'), false);
+    this.hasEnvelope = wantsEnvelope || (wantsPatches && !isStream);
+    this.form = { format: this.hasEnvelope ? 'json' : negotiate(accept), pretty: isPretty(query) };
+    this.claim = isStream || !recorder ? null : this.#take(recorder.readClaim(query), null);
+
+    const versionHeader = request.header('x-metad-version') ?? '';
+    const eventHeader = request.header('last-event-id');
+    const previous = readPreviousVersion(query);
+    const lastEvent = readCursorVersion(eventHeader ?? query.get('last_event_id') ?? '');
+    this.base = wantsPatches ? readBase(query, eventHeader) : null;
+    const based = readCursorVersion(this.base ?? '');
+    const tagged = newestTag(request.header('if-none-match'));
+    const least = readVersion(query.get('min_version'));
+    const stated = readVersion(versionHeader);
+    this.seen = previous ?? lastEvent ?? based ?? tagged;
+    this.newest = version(
+      Math.max(previous ?? 0, lastEvent ?? 0, based ?? 0, tagged ?? 0, least ?? 0, stated ?? 0),
+    );
+    this.etagVersion = heldVersion(request, this.form.format);
+    const held = previous || (this.etagVersion === 'any' ? null : this.etagVersion);
+    const since = held ?? (previous === 0 ? null : (stated ?? least));
+    this.since = isStream ? lastEvent : since;
+    this.hasNothing = previous === 0 || (since === null && versionHeader === '0');
+
+    this.ignoredWait = isLongPoll || isStream ? null : findIgnoredWait(query);
+    this.ignoredVersion = isLongPoll || this.ignoredWait !== null ? findIgnoredVersion(query) : null;
+    const isIgnored = this.ignoredVersion !== null;
+    this.isMistaken = isIgnored || !isLongPoll || (since === null && isMistakenVersion(versionHeader));
+    // Consul's clients send `index=N&wait=5m`, and repeat the request as soon as it returns.
+    const waits = isLongPoll || (this.ignoredWait !== null && (isIgnored || Boolean(previous)));
+    this.timeoutMs = waits ? this.#take(readTimeoutMs(query, settings), 0) : null;
+    this.jitterMs = waits || isStream ? this.#take(readJitterMs(query, settings), 0) : 0;
+    this.demand = this.#take(readDemand(query, 'local', this.staysOpen ? '' : versionHeader), ANY_STATE);
+    this.consistency = query.get('consistency');
+  }
+
+  #take<T>(option: Checked<T>, fallback: T): T {
+    if (option.type === 'ok') return option.value;
+    this.problem ??= option.problem;
+    return fallback;
+  }
 }
 
-interface OptionParts {
-  readonly settings: MetadSettings;
-  readonly recorder?: Pick<RequestRecorder, 'readClaim'>;
-}
-
-const NO_QUERY = new URLSearchParams();
-const NOTHING = ok(null);
-const PLAIN: Partial<Record<Format, ReadOptions>> = {};
-
-/** Parses all options of a request, once. This code runs for every read. */
+/** Parses all options of a request, once. Most reads specify nothing but a format, and share their options. */
 export function readOptions(
   request: ApiRequest,
   query: URLSearchParams | null,
   parts: OptionParts,
 ): ReadOptions {
   const accept = request.header('accept');
+  const condition =
+    request.header('x-metad-version') ?? request.header('if-none-match') ?? request.header('last-event-id');
+  if (query !== null || condition !== undefined || prefersEvents(accept))
+    return new ReadOptions(request, query ?? NO_QUERY, parts);
   const format = negotiate(accept);
-  const isStream = prefersEvents(accept);
-  const hasOptions =
-    query !== null ||
-    isStream ||
-    (request.header('x-metad-version') ??
-      request.header('if-none-match') ??
-      request.header('last-event-id')) !== undefined;
-  if (hasOptions) return parse(request, query ?? NO_QUERY, { format, isStream, hasOptions }, parts);
-  PLAIN[format] ??= parse(request, NO_QUERY, { format, isStream, hasOptions }, parts);
+  PLAIN[format] ??= new ReadOptions(request, NO_QUERY, parts);
   return PLAIN[format];
-}
-
-function parse(
-  request: ApiRequest,
-  query: URLSearchParams,
-  { format, isStream, hasOptions }: { format: Format; isStream: boolean; hasOptions: boolean },
-  { settings, recorder }: OptionParts,
-): ReadOptions {
-  let problem: Problem | null = null;
-  const take = <T>(option: Checked<T>, fallback: T): T => {
-    if (option.type === 'ok') return option.value;
-    problem ??= option.problem;
-    return fallback;
-  };
-  const { method } = request;
-  const isRead = method === 'GET' || method === 'HEAD';
-  const isLongPoll = !isStream && isWait(query);
-  const staysOpen = method === 'GET' && (isLongPoll || isStream);
-  const wantsEnvelope = isRead && !isStream && take(readSwitch(query, 'envelope'), false);
-  const wantsPatches = isRead && take(readSwitch(query, 'patch'), false);
-  const hasEnvelope = wantsEnvelope || (wantsPatches && !isStream);
-  const form: Form = { format: hasEnvelope ? 'json' : format, pretty: isPretty(query) };
-  const claim = isStream ? null : take(recorder?.readClaim(query) ?? NOTHING, null);
-
-  const versionHeader = request.header('x-metad-version') ?? '';
-  const eventHeader = request.header('last-event-id');
-  const previous = readPreviousVersion(query);
-  const lastEvent = readCursorVersion(eventHeader ?? query.get('last_event_id') ?? '');
-  const base = wantsPatches ? readBase(query, eventHeader) : null;
-  const baseVersion = base === null ? null : readCursorVersion(base);
-  const tagged = newestTag(request.header('if-none-match'));
-  const etagVersion = heldVersion(request, form.format);
-  const least = readVersion(query.get('min_version'));
-  const stated = readVersion(versionHeader);
-
-  const ignoredWait = isLongPoll || isStream ? null : findIgnoredWait(query);
-  const ignoredVersion = isLongPoll || ignoredWait !== null ? findIgnoredVersion(query) : null;
-  // Consul's clients send `index=N&wait=5m`, and repeat the request as soon as it returns.
-  const waits = isLongPoll || (ignoredWait !== null && (ignoredVersion !== null || Boolean(previous)));
-  const timeoutMs = waits ? take(readTimeoutMs(query, settings), 0) : null;
-  const jitterMs = waits || isStream ? take(readJitterMs(query, settings), 0) : 0;
-  const demand = take(readDemand(query, 'local', staysOpen ? '' : versionHeader), ANY_STATE);
-  const held = previous || (etagVersion === 'any' ? null : etagVersion);
-  const since = held ?? (previous === 0 ? null : (stated ?? least));
-  const isMistaken =
-    ignoredVersion !== null || !isLongPoll || (since === null && isMistakenVersion(versionHeader));
-  return {
-    form,
-    problem,
-    hasQuery: query !== NO_QUERY,
-    hasOptions,
-    isStream,
-    isLongPoll,
-    staysOpen,
-    hasEnvelope,
-    base,
-    demand,
-    consistency: query.get('consistency'),
-    seen: previous ?? lastEvent ?? baseVersion ?? tagged,
-    newest: version(
-      Math.max(previous ?? 0, lastEvent ?? 0, baseVersion ?? 0, tagged ?? 0, least ?? 0, stated ?? 0),
-    ),
-    etagVersion,
-    since: isStream ? lastEvent : since,
-    timeoutMs,
-    jitterMs,
-    hasNothing: previous === 0 || (since === null && versionHeader === '0'),
-    isMistaken,
-    ignoredVersion,
-    ignoredWait,
-    claim,
-  };
 }
 
 function newestTag(header: string | undefined): Version | null {

@@ -2,8 +2,15 @@ import { type Version, version as versionOf } from '@metad/kv-store';
 import type { StateView } from '@metad/kv-store/internal';
 import type { CompactSet } from '../compact-set.ts';
 import type { Cached } from '../second-chance-cache.ts';
-import type { Clients } from './clients.ts';
-import { type Entitlement, NO_ENTITLEMENT, readOwnGrant, sharedSourceOf } from './entitlements.ts';
+import {
+  type Entitlement,
+  type EntitlementReader,
+  NO_ENTITLEMENT,
+  type OwnGrant,
+  readOwnGrant,
+  sharedSourceOf,
+} from './entitlements.ts';
+import type { Feed } from './feed.ts';
 import { hasSessionModes, type Owner, readOwner } from './owners.ts';
 
 /** A client had this entitlement from one version until another, both included, and perhaps for longer. */
@@ -15,6 +22,17 @@ export interface Period {
 
 /** What lets a client see anything: its own rules, mapping or boot files, or the grant of a range. */
 export type Standing = 'own' | 'range' | 'none';
+
+/** What a record needs from `Clients`. */
+interface Clients {
+  readonly feed: Feed;
+  readonly reader: EntitlementReader;
+  readonly epoch: number;
+  readonly hasSpace: boolean;
+  isInUse(view: StateView, isUsed: (view: StateView) => boolean): boolean;
+  draftOf(client: Client, grant: OwnGrant, view: StateView): Entitlement | null;
+  weigh(client: Client, grant: OwnGrant, earlier: number): void;
+}
 
 const MAX_EARLIER = 8;
 const NO_PERIODS: readonly Period[] = [];

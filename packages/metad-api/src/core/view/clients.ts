@@ -34,7 +34,7 @@ export class Clients {
   readonly #maxEntitlements: number;
   readonly #records: SecondChanceCache<number, Client>;
   readonly #pinned = new Map<string | null, Client>();
-  readonly #unidentified = new Client(null, this);
+  readonly #unidentified: Client = new Client(null, this);
   /** The clients that got the last drafts, as a ring. */
   readonly #drafted: Client[] = [];
   #drafts = 0;

@@ -3,28 +3,14 @@ import { type CompactSet, Groups, itemsOf, withItem, withoutItem } from '../comp
 import type { Client } from '../view/client.ts';
 import type { Clients } from '../view/clients.ts';
 import type { Entitlement } from '../view/entitlements.ts';
-import { type QueryScope, scopeKey, scopeOf, sharedSourceAt } from '../view/scope.ts';
-import { type WaitQuery, Watch } from './watch.ts';
+import { scopeKey, scopeOf, sharedSourceAt } from '../view/scope.ts';
+import { type WaitQuery, Watch, type WatchGroup } from './watch.ts';
 
 /** A client with more watches gets a new one for each wait, because a search for an idle one would cost more. */
 const MAX_SEARCHED = 16;
 /** These two constants limit the memory of an idle watch. */
 const MAX_IDLE_PATH = 128;
 const MAX_IDLE_INTERESTS = 16;
-
-type ScopeKey = ReturnType<typeof scopeKey>;
-
-/** Watches that see the same data, so that a change affects all of them or none. */
-export interface WatchGroup {
-  /** See `scopeKey`. */
-  readonly key: ScopeKey;
-  readonly scope: QueryScope;
-  /** A copy of `scope.showsAll`, which is slow to compute. */
-  readonly showsAll: boolean;
-  /** The number of watches, in any state. */
-  size: number;
-  waiting: CompactSet<Watch>;
-}
 
 /**
  * Finds the watches that a change affects. The cost of a lookup depends on the depth of the path and on the number of
@@ -33,7 +19,7 @@ export interface WatchGroup {
 export class WatchIndex {
   readonly #clients: Clients;
   /** By path, then by scope key. */
-  readonly #groups = new Map<string, Map<ScopeKey, WatchGroup>>();
+  readonly #groups = new Map<string, Map<WatchGroup['key'], WatchGroup>>();
   /** By each of the data paths at or below which a change may affect the group: see `QueryScope.interests`. */
   readonly #byInterest = new Groups<string, WatchGroup>();
   /** By the network whose ranges may apply to the watch, or by `PROFILES`: see `sharedSourceAt`. */

@@ -1,9 +1,10 @@
 import { type Version, version } from '@metad/kv-store';
+import type { CompactSet } from '../compact-set.ts';
 import type { Caller } from '../view/caller.ts';
 import type { Client } from '../view/client.ts';
 import type { Entitlement } from '../view/entitlements.ts';
+import type { QueryScope, scopeKey } from '../view/scope.ts';
 import type { Timed } from './deadlines.ts';
-import type { WatchGroup } from './watch-index.ts';
 
 /**
  * How a wait ended. `stopped`: this node stops serving it. `gone`: the client has disconnected, or may get no more
@@ -45,6 +46,17 @@ export interface WaitListener {
    * last version at which the client certainly still saw the same as at the start of its wait; 0 for none.
    */
   onWaitEnd(end: WaitEnd, unchangedUntil: number): void;
+}
+
+/** Watches that see the same data, so that a change affects all of them or none. */
+export interface WatchGroup {
+  readonly key: ReturnType<typeof scopeKey>;
+  readonly scope: QueryScope;
+  /** A copy of `scope.showsAll`, which is slow to compute. */
+  readonly showsAll: boolean;
+  /** The number of watches, in any state. */
+  size: number;
+  waiting: CompactSet<Watch>;
 }
 
 /**
