@@ -79,6 +79,7 @@ test('bad input is refused, and a credential reads only its paths', async () => 
 function endlessTree(value: string) {
   const tree = {
     rows: 0,
+    tenantLookup: () => () => '',
     leavesPage(
       _tree: unknown,
       _path: string,
