@@ -63,7 +63,7 @@ const CHECKS: Readonly<Record<string, readonly Check[]>> = {
     async () => {
       // An ordinary long poll would outlast the time limit of the request.
       expect((await guest('/self?wait=true&prev_version=0&timeout=600', '127.0.1.9')).status).toBe(404);
-      expect(constant('metad-api/core/metadata/metadata-api', 'PRESENT_STATE_WAIT_MS')).toBe(1000);
+      expect(constant('metad-api/core/metadata/long-poll', 'PRESENT_STATE_WAIT_MS')).toBe(1000);
     },
   ],
   'a number such as 1161888007138312192 or 1.10: keeps its exact digits': [
