@@ -149,12 +149,12 @@ export function readEnvironment(env: NodeJS.ProcessEnv): SettingsSource {
     if (name !== undefined) {
       if (value !== '') given.set(name, { value, origin: variable });
     } else if (!SERVICE_LINK.test(variable)) {
-      const suggestion = didYouMean(
-        variable.slice(PREFIX.length),
-        [...SETTING_NAMES, CONFIG_FLAG],
-        variableOf,
+      const written = variable.slice(PREFIX.length);
+      const suggestion = didYouMean(written, [...SETTING_NAMES, CONFIG_FLAG], variableOf);
+      // Short names such as UID and IP are one letter away from a setting, but are words of their own.
+      (suggestion === '' || written.length <= 4 ? warnings : errors).push(
+        `${variable}: unknown environment variable${suggestion}`,
       );
-      (suggestion === '' ? warnings : errors).push(`${variable}: unknown environment variable${suggestion}`);
     }
   }
   return { given, errors, warnings };

@@ -5,7 +5,7 @@ import type { GivenValue, SettingsSource } from './source.ts';
 // configuration files of that program are accepted here too.
 
 /** The switches of the original Metad that have no meaning here. */
-export const ORIGINAL_SWITCHES: readonly string[] = ['basic_auth', 'pprof'];
+export const ORIGINAL_SWITCHES: readonly string[] = ['basic_auth', 'only_self', 'pprof'];
 /** All settings of the original Metad that have no meaning here. Most of them say how to reach etcd. */
 export const ORIGINAL_NAMES: readonly string[] = [
   ...ORIGINAL_SWITCHES,
@@ -37,8 +37,8 @@ const IMPORT_FLAGS = {
 
 /**
  * Checks the settings of the original Metad. A setting that points at etcd is an error, because the node would serve an
- * empty tree. So is a group without a listener, whose guests would get the mappings of the default network. The other
- * settings are ignored with a warning.
+ * empty tree. So is a group without a listener, whose guests would get the mappings of the default network, and
+ * `only_self`, which is a restriction. The other settings are ignored with a warning.
  */
 export function checkOriginal(
   given: ReadonlyMap<string, GivenValue>,
@@ -72,8 +72,9 @@ export function checkOriginal(
     `${withOrigin('group')}: this metad has networks instead of groups, and the port in the setting listen serves the default network. ` +
     `If you imported the group as the network ${group}, serve it with --network_listen ${group}=HOST:PORT. ` +
     'If you imported it into the default network, or a proxy serves its network, remove the setting group';
+  const onlySelfError = `${withOrigin('only_self')}: this metad also serves the paths outside /self that a client's mapping or rules allow; check those, and remove the setting`;
   return {
-    errors: hasListener ? [] : [groupError],
+    errors: [...(hasListener ? [] : [groupError]), ...(ignored.includes('only_self') ? [onlySelfError] : [])],
     warnings: ignored.map(
       (name) => `${withOrigin(name)}: this setting of the original, etcd-based Metad has no effect`,
     ),

@@ -232,6 +232,21 @@ describe('environment', () => {
       'METAD_DATADIR: unknown environment variable; did you mean METAD_DATA_DIR?',
       'METAD_CONFG: unknown environment variable; did you mean METAD_CONFIG?',
     ]);
+    for (const name of [
+      'UID',
+      'GID',
+      'IP',
+      'PID',
+      'USER',
+      'GROUP',
+      'HOST',
+      'URL',
+      'TOKEN',
+      'ENV',
+      'DIR',
+      'BIN',
+    ])
+      expect(warnings([], { [`METAD_${name}`]: '1' })).toEqual([expect.stringContaining(name)]);
     const env = { METAD_VERSION: '0.1.0', METAD_HOME: '/opt', PATH: '/bin' };
     expect(warnings([], env)).toEqual([
       'METAD_VERSION: unknown environment variable',

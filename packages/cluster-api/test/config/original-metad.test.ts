@@ -53,3 +53,13 @@ test('a file that points at etcd gives the import command, without the password'
     'metadctl import etcd https://a:2379 --source-ca ca.pem --group blue=default --source-user u --source-password-file FILE',
   );
 });
+
+test('only_self is accepted unless it asks for the restriction', () => {
+  const errorsOf = (text: string) => {
+    const { given, errors } = parseConfigFile('metad.yaml', text);
+    return [...errors, ...checkOriginal(given, []).errors];
+  };
+  expect(errorsOf('only_self: false')).toEqual([]);
+  expect(errorsOf('only_self: true')).toEqual([expect.stringContaining('outside /self')]);
+  expect(load('-only_self')).toMatchObject({ code: 2, output: expect.stringContaining('outside /self') });
+});
