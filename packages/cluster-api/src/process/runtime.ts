@@ -1,4 +1,13 @@
 import { randomInt } from 'node:crypto';
+import { performance } from 'node:perf_hooks';
+import {
+  clearImmediate,
+  clearInterval,
+  clearTimeout,
+  setImmediate,
+  setInterval,
+  setTimeout,
+} from 'node:timers';
 
 /**
  * The clock, the timers and the randomness of the consensus loop, its calls and its snapshots. They use no others, so
@@ -23,6 +32,7 @@ export interface Timer {
 /** The upper limit of `randomInt`. */
 const RANDOM_STEPS = 2 ** 48 - 1;
 
+/** Uses no global timer. A test that embeds a node may fake those, and a lost timer would stop the node for good. */
 export const SYSTEM_RUNTIME: Runtime = {
   now: () => performance.now(),
   // `Math.random` is not used, because the tags of forwarded writes must differ between processes even if they run with

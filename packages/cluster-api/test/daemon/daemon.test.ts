@@ -3,9 +3,12 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { pino } from 'pino';
 import { assert, expect, onTestFinished, test, vi } from 'vitest';
+import { send } from '../../../../test/harness/http.ts';
 import { reservePorts } from '../../../../test/harness/ports.ts';
 import { loadConfig } from '../../src/config/load-config.ts';
 import { Daemon } from '../../src/daemon/daemon.ts';
+import { SYSTEM_RUNTIME } from '../../src/process/runtime.ts';
+import { FAKEABLE_RUNTIME } from '../support/fakeable-runtime.ts';
 
 async function start(...more: string[]): Promise<Daemon> {
   const dataDir = mkdtempSync(join(tmpdir(), 'metad-daemon-'));
@@ -33,6 +36,7 @@ async function start(...more: string[]): Promise<Daemon> {
 test('a stopped node leaves no periodic timer behind', async () => {
   const started = vi.spyOn(globalThis, 'setInterval');
   const canceled = vi.spyOn(globalThis, 'clearInterval');
+  vi.spyOn(SYSTEM_RUNTIME, 'every').mockImplementation(FAKEABLE_RUNTIME.every);
   onTestFinished(() => void vi.restoreAllMocks());
   const daemon = await start();
   await daemon.stop();
@@ -62,4 +66,20 @@ test('a member of a new cluster starts without its peers', async () => {
   const daemon = await start('--id=1', `--advertise_cluster=${own}`, `--initial_cluster=1=${own},2=${other}`);
   await daemon.stop();
   expect(await daemon.serving).toBe(false);
+});
+
+test('a node writes, reads and stops, although the program has faked its timers for a while', async () => {
+  const daemon = await start();
+  const request = (method: string, body?: string) =>
+    send({ port: daemon.ports.manage, method, path: '/v1/data/a', body });
+  vi.useFakeTimers();
+  try {
+    expect((await request('PUT', '"1"')).status).toBe(200);
+    expect((await request('GET')).text).toBe('1');
+  } finally {
+    vi.useRealTimers();
+  }
+  expect((await request('PUT', '"2"')).status).toBe(200);
+  expect((await request('GET')).text).toBe('2');
+  await daemon.stop();
 });

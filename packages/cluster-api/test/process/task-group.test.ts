@@ -1,19 +1,19 @@
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
-import { SYSTEM_RUNTIME } from '../../src/process/runtime.ts';
 import { TaskGroup } from '../../src/process/task-group.ts';
+import { FAKEABLE_RUNTIME } from '../support/fakeable-runtime.ts';
 
 let tasks: TaskGroup;
 let runs: string[];
 
 beforeEach(() => {
   vi.useFakeTimers();
-  tasks = new TaskGroup(SYSTEM_RUNTIME);
+  tasks = new TaskGroup(FAKEABLE_RUNTIME);
   runs = [];
 });
 afterEach(() => void vi.useRealTimers());
 
 test('a stop cancels the timers of its own group, and aborts the signal', () => {
-  const other = new TaskGroup(SYSTEM_RUNTIME);
+  const other = new TaskGroup(FAKEABLE_RUNTIME);
   tasks.every(10, () => runs.push('every'));
   tasks.after(15, () => runs.push('early'));
   tasks.after(25, () => runs.push('late'));

@@ -1,4 +1,5 @@
 import { existsSync } from 'node:fs';
+import { setImmediate } from 'node:timers';
 import { assert } from '@metad/raft-core';
 import type Database from 'better-sqlite3';
 import { prepareVerifiedReads } from '../apply/checksums/row-checksums.ts';

@@ -1,7 +1,7 @@
 import { encodeCommand } from '@metad/kv-store';
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import { StateQuota } from '../../../src/node/calls/state-quota.ts';
-import { SYSTEM_RUNTIME } from '../../../src/process/runtime.ts';
+import { FAKEABLE_RUNTIME } from '../../support/fakeable-runtime.ts';
 
 const PUT = encodeCommand({ type: 'merge', tree: 'data', leaves: [['/a', 'x'.repeat(100)]] });
 const GIB = 1024 ** 3;
@@ -20,7 +20,7 @@ function quotaOf(maxBytes: number) {
     used.looks += 1;
     return used.bytes;
   };
-  return { used, quota: new StateQuota({ runtime: SYSTEM_RUNTIME, maxBytes, usedBytes: look }) };
+  return { used, quota: new StateQuota({ runtime: FAKEABLE_RUNTIME, maxBytes, usedBytes: look }) };
 }
 
 test('far below the limit the size is hardly ever read', () => {

@@ -2,8 +2,8 @@ import { nodeId } from '@metad/raft-core';
 import { pino } from 'pino';
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import { ClockCheck } from '../../../src/node/checks/clock-check.ts';
-import { SYSTEM_RUNTIME } from '../../../src/process/runtime.ts';
 import { TaskGroup } from '../../../src/process/task-group.ts';
+import { FAKEABLE_RUNTIME } from '../../support/fakeable-runtime.ts';
 
 const BEGIN = 1_700_000_000_000;
 const HOUR_MS = 3_600_000;
@@ -35,7 +35,7 @@ beforeEach(() => {
     },
     logger: pino({}, stream),
   });
-  tasks = new TaskGroup(SYSTEM_RUNTIME);
+  tasks = new TaskGroup(FAKEABLE_RUNTIME);
   check.start(tasks);
 });
 

@@ -2,8 +2,8 @@ import type { PeerDisks } from '@metad/kv-store/internal';
 import { logIndex, type Message, nodeId, term, ZERO_LOG_ID } from '@metad/raft-core';
 import { afterEach, expect, test, vi } from 'vitest';
 import { RememberedDisks } from '../../../src/node/checks/remembered-disks.ts';
-import { SYSTEM_RUNTIME } from '../../../src/process/runtime.ts';
 import { TaskGroup } from '../../../src/process/task-group.ts';
+import { FAKEABLE_RUNTIME } from '../../support/fakeable-runtime.ts';
 
 const TWO = { node: nodeId(2), instance: 'two' };
 const THREE = { node: nodeId(3), instance: 'three' };
@@ -57,7 +57,7 @@ test('another data directory with the same node id starts without a mark', () =>
 test('only changes are saved, and only for members; a disk error is reported', () => {
   vi.useFakeTimers();
   const { disks, log, onFault } = remembering();
-  const tasks = new TaskGroup(SYSTEM_RUNTIME);
+  const tasks = new TaskGroup(FAKEABLE_RUNTIME);
   disks.start(tasks);
   disks.receive([acknowledged(3, 7)], THREE);
   disks.receive([acknowledged(9, 7)], { node: nodeId(9), instance: 'removed' });

@@ -1,7 +1,7 @@
 import { type AppendEntries, logIndex, type Message, nodeId, term, ZERO_LOG_ID } from '@metad/raft-core';
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import { CommitNotices } from '../../../src/node/consensus/commit-notices.ts';
-import { SYSTEM_RUNTIME } from '../../../src/process/runtime.ts';
+import { FAKEABLE_RUNTIME } from '../../support/fakeable-runtime.ts';
 
 let sent: Message[] = [];
 let notices: CommitNotices;
@@ -9,7 +9,7 @@ let notices: CommitNotices;
 beforeEach(() => {
   vi.useFakeTimers();
   sent = [];
-  notices = new CommitNotices(SYSTEM_RUNTIME, (messages) => sent.push(...messages));
+  notices = new CommitNotices(FAKEABLE_RUNTIME, (messages) => sent.push(...messages));
 });
 
 afterEach(() => {

@@ -3,8 +3,8 @@ import { pino } from 'pino';
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import { type DiskSpace, evaluateSpace, type MeasuredSpace } from '../../../src/node/disk/disk-reserve.ts';
 import { DiskWatch, MemberDisks } from '../../../src/node/disk/disk-watch.ts';
-import { SYSTEM_RUNTIME } from '../../../src/process/runtime.ts';
 import { TaskGroup } from '../../../src/process/task-group.ts';
+import { FAKEABLE_RUNTIME } from '../../support/fakeable-runtime.ts';
 
 const MIB = 1024 ** 2;
 const [one, two, three] = [nodeId(1), nodeId(2), nodeId(3)];
@@ -60,7 +60,7 @@ beforeEach(() => {
     },
     logger: pino({}, { write: (line) => lines.push(JSON.parse(line).msg) }),
   });
-  tasks = new TaskGroup(SYSTEM_RUNTIME);
+  tasks = new TaskGroup(FAKEABLE_RUNTIME);
   watch.start(tasks);
 });
 

@@ -4,7 +4,7 @@ import { pino } from 'pino';
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import { Comparisons, type ComparisonsOptions } from '../../../src/node/integrity/comparisons.ts';
 import { ComparisonPeers } from '../../../src/node/integrity/peers.ts';
-import { SYSTEM_RUNTIME } from '../../../src/process/runtime.ts';
+import { FAKEABLE_RUNTIME } from '../../support/fakeable-runtime.ts';
 
 const [SECOND, MINUTE, HOUR] = [1000, 60_000, 3_600_000];
 
@@ -74,7 +74,7 @@ class FakeNode {
     const hashed = () =>
       new Promise((resolve) => setTimeout(resolve, this.hashMs, { type: 'hashed', hash: this.hash }));
     this.comparisons = new Comparisons({
-      runtime: SYSTEM_RUNTIME,
+      runtime: FAKEABLE_RUNTIME,
       node,
       store: { state: this.state, unconfirmedCopyOf: null, lacksRows: false, setDisputed: () => undefined },
       hasher: {

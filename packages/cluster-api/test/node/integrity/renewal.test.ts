@@ -1,8 +1,8 @@
 import { nodeId } from '@metad/raft-core';
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import { Renewal, type RenewalOptions } from '../../../src/node/integrity/renewal.ts';
-import { SYSTEM_RUNTIME } from '../../../src/process/runtime.ts';
 import { TaskGroup } from '../../../src/process/task-group.ts';
+import { FAKEABLE_RUNTIME } from '../../support/fakeable-runtime.ts';
 
 const [VOTER, INVITED] = [nodeId(2), nodeId(3)];
 const MINUTE = 60_000;
@@ -24,7 +24,7 @@ function createNode({ leader = 1, store = { owesRenewal: false } } = {}) {
   const transport = { sendComparison: vi.fn(), linkedPeer: () => ({}) };
   const setOwesRenewal = (owesRenewal: boolean) => Object.assign(store, { owesRenewal });
   Object.assign(store, { setOwesRenewal });
-  const tasks = new TaskGroup(SYSTEM_RUNTIME);
+  const tasks = new TaskGroup(FAKEABLE_RUNTIME);
   const options = { tasks, node, store, transport };
   return { renewal: new Renewal(options as unknown as RenewalOptions), tasks, propose, store, transport };
 }

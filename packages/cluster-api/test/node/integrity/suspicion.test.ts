@@ -2,8 +2,8 @@ import { StoreError } from '@metad/kv-store';
 import { pino } from 'pino';
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import { Suspicion, type SuspicionOptions } from '../../../src/node/integrity/suspicion.ts';
-import { SYSTEM_RUNTIME } from '../../../src/process/runtime.ts';
 import { TaskGroup } from '../../../src/process/task-group.ts';
+import { FAKEABLE_RUNTIME } from '../../support/fakeable-runtime.ts';
 
 const STATE = '/data/state.db';
 const ERROR = new SyntaxError('not JSON');
@@ -22,8 +22,8 @@ function suspect(verdict: string | null, { canRepair = true } = {}) {
   };
   const halt = (error: unknown) => seen.faults.push(error);
   const suspicion = new Suspicion({
-    runtime: SYSTEM_RUNTIME,
-    tasks: new TaskGroup(SYSTEM_RUNTIME),
+    runtime: FAKEABLE_RUNTIME,
+    tasks: new TaskGroup(FAKEABLE_RUNTIME),
     node: { id: 1, isStopped: false, state: { damage: null, quarantine: null }, halt },
     store,
     comparisons: { confirm },

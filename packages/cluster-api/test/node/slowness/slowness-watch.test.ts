@@ -4,8 +4,8 @@ import { expect, onTestFinished, test, vi } from 'vitest';
 import { Solo } from '../../../../raft-core/test/support/solo.ts';
 import { DelayMeter } from '../../../src/node/slowness/delay-meter.ts';
 import { SlownessWatch } from '../../../src/node/slowness/slowness-watch.ts';
-import { SYSTEM_RUNTIME as runtime } from '../../../src/process/runtime.ts';
 import { TaskGroup } from '../../../src/process/task-group.ts';
+import { FAKEABLE_RUNTIME as runtime } from '../../support/fakeable-runtime.ts';
 import { policyOf } from '../../support/transfer-policy.ts';
 
 /** Node 1 leads, node 2 reports that it is slow, and node 3 is healthy. */

@@ -16,7 +16,7 @@ import type { SnapshotWish } from '../../../src/node/snapshots/builds.ts';
 import { DEFAULT_SNAPSHOT_LIMITS } from '../../../src/node/snapshots/limits.ts';
 import { SnapshotSender } from '../../../src/node/snapshots/sender.ts';
 import type { SnapshotChannel } from '../../../src/peers/transport.ts';
-import { SYSTEM_RUNTIME } from '../../../src/process/runtime.ts';
+import { FAKEABLE_RUNTIME } from '../../support/fakeable-runtime.ts';
 
 // In which order the peers of a leader get their snapshots. Nodes 1 to 5 vote, and the others are invited learners.
 
@@ -73,7 +73,7 @@ function leader({ bytesPerSecond = 0 } = {}) {
     } as unknown as SnapshotReader;
   };
   const sender = new SnapshotSender({
-    runtime: SYSTEM_RUNTIME,
+    runtime: FAKEABLE_RUNTIME,
     builds: { open, openConfirmed: open, doubt: () => undefined },
     transport: { snapshotChannel: (to) => channels.get(to) ?? null },
     membership: () => membership,

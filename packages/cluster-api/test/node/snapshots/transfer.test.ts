@@ -2,7 +2,7 @@ import { expect, onTestFinished, test, vi } from 'vitest';
 import { DEFAULT_SNAPSHOT_LIMITS as limits } from '../../../src/node/snapshots/limits.ts';
 import { SharedChunks } from '../../../src/node/snapshots/shared-chunks.ts';
 import { SnapshotTransfer } from '../../../src/node/snapshots/transfer.ts';
-import { SYSTEM_RUNTIME } from '../../../src/process/runtime.ts';
+import { FAKEABLE_RUNTIME } from '../../support/fakeable-runtime.ts';
 
 test.for(['an erase', 'has not responded'])(
   'a transfer on a link that never drains ends: %s',
@@ -12,7 +12,7 @@ test.for(['an erase', 'has not responded'])(
     const abort = new AbortController();
     const transfer = new SnapshotTransfer({
       sharedChunks: new SharedChunks(),
-      runtime: SYSTEM_RUNTIME,
+      runtime: FAKEABLE_RUNTIME,
       id: 1,
       reader: { manifest: { bytes: 2 ** 30 }, read: async () => new Uint8Array(1) },
       channel: {
