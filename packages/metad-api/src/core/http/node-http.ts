@@ -35,6 +35,8 @@ export class NodeExchange implements ApiRequest, ResponseWriter {
     this.#incoming = incoming;
     this.#outgoing = outgoing;
     this.#accountOf = accountOf;
+    // Node.js would send chunks to an HTTP/1.0 client with `TE: chunked`, which RFC 9112 forbids.
+    if (incoming.httpVersionMinor === 0) outgoing.useChunkedEncodingByDefault = false;
   }
 
   get claimant(): BudgetAccount {

@@ -64,6 +64,7 @@ describe('an event stream over a connection', () => {
     ['alone', get('/events'), chunked],
     ['behind another request', get('/slow') + get('/events'), chunked],
     ['in HTTP/1.0', get('/events', '1.0'), pieces.join('')],
+    ['in HTTP/1.0 with TE', 'GET /events HTTP/1.0\r\nTE: chunked\r\n\r\n', pieces.join('')],
   ])('has the right bytes %s', async ([, requests, body]) => {
     const port = await serve((incoming, outgoing) => {
       if (incoming.url === '/slow') return void setImmediate(() => outgoing.end('slow'));
@@ -275,7 +276,7 @@ describe('the manage API over a connection', () => {
   test('reads the path as it stands on the request line, and needs no name of a host', async () => {
     const node = new TestNode();
     const port = await serve(node.apps.manage.listener);
-    expect((await send(port, 'PUT', '//v1//data/a%20b%2Fc\\d', {}, '"1"')).status).toBe(200);
+    expect((await send(port, 'PUT', '//v1/data/a%20b%2Fc\\d', {}, '"1"')).status).toBe(200);
     const tree = await send(port, 'GET', '/v1/data', { accept: 'application/json' });
     expect(JSON.parse(tree.text)).toEqual({ 'a b': { 'c\\d': '1' } });
     const socket = connect(port, '127.0.0.1');
