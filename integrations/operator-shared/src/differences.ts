@@ -170,6 +170,14 @@ export function describeChangedBranches({ within = [] }: HistoryEntry): string {
   return within.length === 0 ? '' : `, all in ${within.map(labelOfChange).map(printable).join(' and ')}`;
 }
 
+/** Says why an entry has no list of changes. */
+export function describeUnlisted(entry: HistoryEntry): string {
+  if (entry.trimmed) return `changes that the history no longer lists${describeChangedBranches(entry)}`;
+  return entry.undo
+    ? `too many changes to list${describeChangedBranches(entry)}`
+    : 'changes that the history did not keep';
+}
+
 /** Compares the settings of a network. Null stands for no settings. */
 export function networkDifferences(
   name: string,

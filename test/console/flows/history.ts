@@ -134,7 +134,7 @@ export function historyFlows(stage: Stage): void {
     const later = await client.data.merge('/roles/db/port', '1');
     await tab.go('#/history?kind=data&name=/big');
     await tab.button(`Undo version ${version}`).waitFor();
-    await tab.sees('changed too much to list');
+    await tab.sees('made too many changes to list');
     await tab.go('#/history?kind=data&name=/roles');
     await tab.button(`Undo version ${later.version}`).waitFor();
     expect(await tab.link(`Version ${version}`).count()).toBe(0);

@@ -1,7 +1,7 @@
 import { isAtOrBelow, parentOf, ROOT } from '@metad/kv-store/internal/portable';
 import { fileOwnerOf } from '@metad/kv-store/internal/vm/host-model';
 import type { HistoryEntry, RecordChange } from '@metad/metad-api/client';
-import { describeChangedBranches, recordDifferences } from '../../../operator-shared/src/differences.ts';
+import { describeUnlisted, recordDifferences } from '../../../operator-shared/src/differences.ts';
 import { plural } from '../../../operator-shared/src/text.ts';
 import { describeOwner } from '../parts/boot-text.ts';
 import { type ChangeGroup, groupsOf } from '../parts/change-groups.ts';
@@ -29,7 +29,7 @@ export function describeVersion(entry: HistoryEntry): string {
       : group;
   // The author's address is left out, because the list shows it beside the sentence.
   const who = short(author.replace(/ \([\da-f.:]+\)$/, '')) || 'Somebody';
-  if (changed === null) return `${who} changed too much to list${describeChangedBranches(entry)}`;
+  if (changed === null) return `${who} made ${describeUnlisted(entry)}`;
   // An undo can add an enrolled host too.
   const isEnrollment =
     author.startsWith('the gateway ') &&

@@ -1,6 +1,10 @@
 import type { HistoryEntry, HistoryOptions, HistoryPage, MetadManageClient } from '@metad/metad-api/client';
 import { type Command, InvalidArgumentError, Option } from 'commander';
-import { describeChangedBranches, differencesIn } from '../../../operator-shared/src/differences.ts';
+import {
+  describeChangedBranches,
+  describeUnlisted,
+  differencesIn,
+} from '../../../operator-shared/src/differences.ts';
 import { type RemedyTexts, refusalText } from '../../../operator-shared/src/error-texts.ts';
 import { hasInheritedTime } from '../../../operator-shared/src/history-time.ts';
 import { haveSameChanges, undoDifferences } from '../../../operator-shared/src/previews.ts';
@@ -60,7 +64,7 @@ function headOf(entry: HistoryEntry): string {
 
 function bodyOf(entry: HistoryEntry): string {
   const { changed } = entry;
-  if (changed === null) return `  too many changes to list${describeChangedBranches(entry)}`;
+  if (changed === null) return `  ${describeUnlisted(entry)}`;
   const differences = differencesIn(changed, entry.records);
   const [erased, ...more] = entry.erased ?? [];
   if (erased === undefined && changed.length === 0 && !entry.records?.length)
@@ -107,7 +111,8 @@ async function undo(version: number, flags: UndoFlags, session: ManageSession): 
   const entry = await findEntry(client, version, signal);
   const how = { overwrite: flags.overwrite ?? false, expose: flags.expose ?? false, signal };
   const asking = client.dryRun.undo(version, { ...how, reach: flags.dry_run || !flags.yes });
-  const { preview, warnings } = await withAdvice(awaitPreview(asking, flags));
+  const { preview, warnings: previewed } = await withAdvice(awaitPreview(asking, flags));
+  const warnings = preview?.undo === false ? [...previewed, FINAL_UNDO] : previewed;
   const reachReport = reachReportOf(preview);
   const changes = undoDifferences(entry, preview);
   const max = flags.dry_run ? MAX_SHOWN_IN_DRY_RUN : 2 * MAX_SHOWN;
@@ -143,6 +148,8 @@ async function undo(version: number, flags: UndoFlags, session: ManageSession): 
     },
   );
 }
+
+const FINAL_UNDO = 'this undo is final: metadctl undo will not be able to reverse it';
 
 const FLAGS: RemedyTexts = {
   overwrite: 'add --overwrite to undo it anyway',

@@ -5,7 +5,9 @@ import { verifyRow } from '../apply/checksums/row-checksums.ts';
 import { prepareRulesLookup } from '../apply/checksums/rules-lookup.ts';
 import { type ErasableVersions, findErasable } from '../apply/erase.ts';
 import { areUndoable, decodeValues, ERASED, type PriorValue } from '../apply/history/history-changes.ts';
+import { type KeptBranch, KeptBranches } from '../apply/history/kept-branches.ts';
 import { IS_UNDOABLE } from '../apply/history/kept-values.ts';
+import { branchOfLargeVersion, LARGE_VERSIONS_SETTING } from '../apply/history/large-versions.ts';
 import { SKIPPED_SETTING, SkippedVersions } from '../apply/history/skipped-versions.ts';
 import { LeaseRows } from '../apply/leases/lease-rows.ts';
 import { type HiddenPage, readHiddenPage } from '../apply/tables/hidden-rows.ts';
@@ -20,7 +22,6 @@ import { VersionEffects } from '../vm/access/version-effects.ts';
 import { isRecordKind } from '../vm/commands/registry.ts';
 import { bootFilesAt } from '../vm/registry/boot-file-names.ts';
 import { RegistryView } from '../vm/registry/registry-view.ts';
-import { type KeptBranch, KeptBranches } from './kept-branches.ts';
 import { VersionRows } from './version-rows.ts';
 
 export interface StateReader {
@@ -228,6 +229,14 @@ export class StateView {
    */
   branchesOf(changedBy: Version): KeptBranch[] {
     return this.#openAdditions().kept.find(changedBy);
+  }
+
+  /**
+   * The branch of the data that contains all changes of a version without names in the history, if that is known.
+   * @internal
+   */
+  branchOfLarge(changedBy: Version): string | undefined {
+    return branchOfLargeVersion(this.setting(LARGE_VERSIONS_SETTING), changedBy);
   }
 
   /**

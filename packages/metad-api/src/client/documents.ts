@@ -78,8 +78,10 @@ export interface HistoryEntry {
   readonly author: string;
   /** Whether this version can be undone. */
   readonly undo: boolean;
-  /** Null when the change was too large to be kept. */
+  /** Null when the change was too large to be kept, or is `trimmed`. */
   readonly changed: readonly Change[] | null;
+  /** True if the version is older than the history, and is listed only because it can still be undone. */
+  readonly trimmed?: boolean;
   readonly records?: readonly RecordChange[];
   /** Further changes, whose old values were erased. The path of a file is `HOST/FILE`. Only `follow` gives `after`. */
   readonly erased?: readonly {

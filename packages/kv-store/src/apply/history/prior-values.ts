@@ -62,7 +62,7 @@ export class PriorValues {
     return this.#noted !== null || this.#writesToKeptValues;
   }
 
-  /** Whether the write removed something that can't be restored. */
+  /** Whether the write removed something that can't be restored, or has called `keepNothing`. */
   get hasLostValues(): boolean {
     return (
       this.#removesAny &&
@@ -100,6 +100,7 @@ export class PriorValues {
   keepNothing(): void {
     this.#keptWriter?.cancel();
     this.#keptWriter = null;
+    this.#removesAny = true;
     this.#keepsValuesForHistory = false;
     this.#noted = null;
   }

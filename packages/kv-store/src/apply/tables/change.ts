@@ -92,6 +92,8 @@ export interface ChangedRows {
 export interface ContentChange extends ChangedRows {
   /** Whether an undo has moved rows back with their old versions, so that `Position.versionFloor` must rise. */
   readonly hasOldVersions?: boolean;
+  /** The branch that contains all data that an undo has restored. */
+  readonly restoredBranch?: string | null;
   readonly owners?: OwnerChanges | undefined;
   /** The earlier tenant of each branch that has another one now. Absent if the write has run no code for tenants. */
   readonly handovers?: ReadonlyMap<string, string>;

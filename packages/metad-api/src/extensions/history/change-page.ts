@@ -18,6 +18,7 @@ import {
 import type { HistoryIndexes } from './history-index.ts';
 import type { HistoryRecords } from './history-records.ts';
 import type { RequestedScope } from './history-scope.ts';
+import { mayConcern } from './unlisted-versions.ts';
 
 export interface ChangeQuery {
   readonly scope: RequestedScope;
@@ -181,23 +182,6 @@ function* dropKnownResults(
       newest.delete(key);
     }
   }
-}
-
-/** Whether a version without old values may have changed the scope. Its names, or the data for its undo, can rule that out. */
-export function* mayConcern(
-  view: StateView,
-  { version, isUndoable }: HistoryEntry,
-  scope: RequestedScope,
-  meter: StepMeter,
-): Steps<boolean> {
-  const [names, kept] = [view.versions().names(version), view.kept()];
-  if (names === null && (!isUndoable || scope.branches.some((path) => kept.hasAt(version, 'data', path))))
-    return true;
-  for (const [kind, path] of names ?? kept.names(version, scope.prefixes)) {
-    if (scope.covers({ kind, path, before: null })) return true;
-    if (meter.shouldYieldAfter(QUERY_COST)) yield;
-  }
-  return false;
 }
 
 /** Returns null if the values are too large. */

@@ -10,7 +10,6 @@ import {
   ChangeList,
   costOf,
   erasedFrom,
-  type HistoryScope,
   isSameDocument,
   lengthOf,
   presentDocument,
@@ -18,9 +17,10 @@ import {
 } from './changes.ts';
 import { byPath, type HistoryIndexes, type Place } from './history-index.ts';
 import type { HistoryRecords } from './history-records.ts';
+import type { ConcernedScope } from './unlisted-versions.ts';
 
 export interface DiffQuery {
-  readonly scope: HistoryScope;
+  readonly scope: ConcernedScope;
   readonly records: HistoryRecords;
   readonly from: Version;
   /** Must not be older than `from`. Null for the current version. */
@@ -56,7 +56,7 @@ export function* readDiff(
 ): Steps<Checked<Document>> {
   const { scope, records, from, limit } = query;
   const [present, to] = [view.version(), query.to ?? view.version()];
-  const found = yield* indexes.complete(view, from);
+  const found = yield* indexes.complete(view, from, scope);
   if (found.type === 'problem') return found;
   const skipped = findSkipped(view, to);
   if (skipped !== null) return refuse(skipped);

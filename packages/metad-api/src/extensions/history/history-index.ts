@@ -14,6 +14,7 @@ import {
   noLongerKept,
   tooLargeToKeep,
 } from './changes.ts';
+import { type ConcernedScope, mayConcern, unlistedAt } from './unlisted-versions.ts';
 
 /** An index is as large as the history that it covers, so it is kept only while a client is reading pages. */
 const MAX_IDLE_MS = 10_000;
@@ -145,14 +146,19 @@ export class HistoryIndexes {
     return current.index;
   }
 
-  /** Like `after`, but refuses if the state at `since` cannot be reconstructed. */
-  *complete(view: StateView, since: Version): Steps<Checked<HistoryIndex>> {
+  /** Like `after`, but refuses if the scope's state at `since` cannot be reconstructed. */
+  *complete(view: StateView, since: Version, scope: ConcernedScope): Steps<Checked<HistoryIndex>> {
     if (view.historyStart() > since) return refuse(noLongerKept(since, view.historyStart()));
     const skipped = findSkipped(view, since);
     if (skipped !== null) return refuse(skipped);
     const index = yield* this.after(view, since);
-    const gap = index.unlistedBetween(since, view.version()).at(-1);
-    return gap === undefined ? ok(index) : refuse(tooLargeToKeep(gap, since));
+    const meter = new StepMeter();
+    for (const gap of index.unlistedBetween(since, view.version()).toReversed()) {
+      if (yield* mayConcern(view, unlistedAt(view, gap), scope, meter))
+        return refuse(tooLargeToKeep(gap, since));
+      if (meter.shouldYieldAfter(4 * QUERY_COST)) yield;
+    }
+    return ok(index);
   }
 
   #drop(): void {

@@ -3,7 +3,6 @@ import { clientAt, isAtOrBelow, ROOT, type StateView } from '@metad/kv-store/int
 import { type Checked, ok } from '../../core/http/problem.ts';
 import { type Document, record } from '../../core/render/document.ts';
 import { QUERY_COST, StepMeter, type Steps } from '../../core/steps.ts';
-import { mayConcern } from './change-page.ts';
 import {
   ChangeList,
   charactersIn,
@@ -11,12 +10,14 @@ import {
   entriesDownFrom,
   isRepair,
   isSameDocument,
+  keyOf,
   presentDocument,
   priorDocument,
 } from './changes.ts';
 import type { HistoryIndex, HistoryIndexes } from './history-index.ts';
 import type { HistoryRecords } from './history-records.ts';
 import type { RequestedScope } from './history-scope.ts';
+import { type ChangeTest, changeTestOf, mayConcern, unlistedAt } from './unlisted-versions.ts';
 
 interface HistoryQuery {
   readonly scope: RequestedScope;
@@ -79,7 +80,7 @@ export function* readHistoryPage(
     if (isListed) listed += 1;
     pageCharacters += charactersOf(changes) + (changes?.length ?? 0) * CHANGE_OVERHEAD_CHARACTERS;
   }
-  const values = new AfterValues(valuesAt(newest, view, yield* indexes.after(view, newest), query.records));
+  const values = new AfterValues(view, newest, yield* indexes.after(view, newest), query.records);
   const changes: Document[] = [];
   for (const entry of entries) {
     const document = yield* entryDocument(view, entry, query, values, meter);
@@ -92,41 +93,57 @@ function charactersOf(changes: HistoryEntry['changes']): number {
   return changes?.reduce((sum, change) => sum + charactersIn(change), 0) ?? 0;
 }
 
-/** Returns a function that finds the value of a path at a version. Its result is undefined if the value is unknown. */
-function valuesAt(at: Version, view: StateView, index: HistoryIndex, records: HistoryRecords) {
-  const [unlisted] = index.unlistedBetween(at, view.version());
-  return (change: HistoryChange): Document | undefined => {
-    const later = index.next(change, at, unlisted ?? view.version());
-    if (later !== undefined)
-      return later.isErased ? undefined : priorDocument(change.kind, later.before, records);
-    return unlisted === undefined ? presentDocument(view, change, records) : undefined;
-  };
+/** The value of a path until the version `until` replaced it. Undefined if it is unknown. */
+interface Successor {
+  readonly value: Document | undefined;
+  readonly until: number;
 }
+
+/** A value is reported as unknown if more versions than this, whose changes are not listed, would have to be checked. */
+const MAX_CHECKED_VERSIONS = 16;
 
 /** Finds the value after each change. The changes must be visited from the newest to the oldest. */
 class AfterValues {
-  readonly #newest: (change: HistoryChange) => Document | undefined;
-  readonly #replaced = new Map<string, Document | undefined>();
-  #isCutOff = false;
+  readonly #view: StateView;
+  readonly #latest: (change: HistoryChange) => Successor;
+  readonly #replaced = new Map<string, Successor>();
+  /** The later versions whose changes are not listed, newest first. */
+  readonly #unlisted: Version[];
+  readonly #tests = new Map<Version, ChangeTest>();
 
-  constructor(newest: (change: HistoryChange) => Document | undefined) {
-    this.#newest = newest;
+  constructor(view: StateView, newest: Version, index: HistoryIndex, records: HistoryRecords) {
+    this.#view = view;
+    this.#unlisted = index.unlistedBetween(newest, view.version()).reverse();
+    this.#latest = (change) => {
+      const later = index.next(change, newest, view.version());
+      if (later === undefined) return { value: presentDocument(view, change, records), until: Infinity };
+      const value = later.isErased ? undefined : priorDocument(change.kind, later.before, records);
+      return { value, until: later.changedAt };
+    };
   }
 
-  of(change: HistoryChange): Document | undefined {
-    const key = `${change.kind} ${change.path}`;
-    return this.#replaced.has(key) || this.#isCutOff ? this.#replaced.get(key) : this.#newest(change);
+  *of(change: HistoryChange, meter: StepMeter): Steps<Document | undefined> {
+    const { value, until } = this.#replaced.get(keyOf(change.kind, change.path)) ?? this.#latest(change);
+    const between = this.#unlisted.slice(-MAX_CHECKED_VERSIONS - 1).filter((one) => one < until);
+    if (between.length > MAX_CHECKED_VERSIONS) return undefined;
+    for (const one of between) {
+      if (!this.#tests.has(one) || meter.shouldYieldAfter(2 * QUERY_COST)) yield;
+      const test = this.#tests.getOrInsertComputed(one, () =>
+        changeTestOf(this.#view, unlistedAt(this.#view, one)),
+      );
+      if (test(change)) return undefined;
+    }
+    return value;
   }
 
-  /** `before` is the value that this change replaced. It is the value after the previous change of the path. */
-  replace({ kind, path }: HistoryChange, before: Document | undefined): void {
-    this.#replaced.set(`${kind} ${path}`, before);
+  /** The value that this change replaced is the value after the previous change of the path. */
+  replace({ kind, path }: HistoryChange, successor: Successor): void {
+    this.#replaced.set(keyOf(kind, path), successor);
   }
 
-  /** Call this for a version whose changes are unknown. The values after earlier changes are then unknown, too. */
-  cutOff(): void {
-    this.#replaced.clear();
-    this.#isCutOff = true;
+  /** Call this for a version whose changes are not listed. */
+  skip(unlisted: Version): void {
+    this.#unlisted.push(unlisted);
   }
 }
 
@@ -140,12 +157,13 @@ function* entryDocument(
 ): Steps<Document | null> {
   const head = { version, time: new Date(time).toISOString(), author, undo: isUndoable };
   if (changes === null) {
-    values.cutOff();
+    values.skip(version);
     const within = isUndoable ? changedBranches(view, version, branches) : [];
     if (meter.shouldYieldAfter(QUERY_COST * (2 + (branches?.length ?? 0)), 0)) yield;
     return record({
       ...head,
       changed: null,
+      ...(version <= view.historyStart() && { trimmed: true }),
       within: within.map(({ tree, path }) => record({ kind: tree, path })),
     });
   }
@@ -153,14 +171,14 @@ function* entryDocument(
   const changed = new ChangeList();
   for (const change of changes) {
     if (change.isErased) {
-      values.replace(change, undefined);
+      values.replace(change, { value: undefined, until: version });
       changed.addErased(change);
       if (meter.shouldYieldAfter(1, charactersIn(change))) yield;
       continue;
     }
-    const after = values.of(change);
+    const after = yield* values.of(change, meter);
     const before = priorDocument(change.kind, change.before, records);
-    values.replace(change, before);
+    values.replace(change, { value: before, until: version });
     const isUnchanged = after !== undefined && isSameDocument(before, after);
     if (!isUnchanged) changed.add(change, { before, after });
     if (meter.shouldYieldAfter(costOf(change), charactersIn(change))) yield;

@@ -4,7 +4,7 @@ import { type Checked, ok, type Problem, refuse, tooLarge } from '../../core/htt
 import { compareUtf8, sorted } from '../../core/sort.ts';
 import { QUERY_COST, StepMeter, type Steps } from '../../core/steps.ts';
 import { type Branch, describeLimits, LeafReader, type ReadLimits } from '../../core/view/leaf-reader.ts';
-import { erasedFrom } from './changes.ts';
+import { type ChangedPath, erasedFrom } from './changes.ts';
 import type { DatedChange, HistoryIndexes } from './history-index.ts';
 
 /**
@@ -18,13 +18,19 @@ export function* readPastTree(
   indexes: HistoryIndexes,
 ): Steps<Checked<readonly Leaf[]>> {
   const { tree, path, takes, version } = at;
-  const index = yield* indexes.complete(view, version);
+  const covers = (change: ChangedPath): boolean =>
+    change.kind === tree && isAtOrBelow(change.path, path) && takes?.(change.path) !== false;
+  const index = yield* indexes.complete(view, version, {
+    covers,
+    branches: tree === 'data' ? [path] : [],
+    prefixes: tree === 'data' ? [] : [[tree, path]],
+  });
   if (index.type === 'problem') return index;
   const meter = new StepMeter();
   const past = new Map<string, DatedChange>();
   for (const change of yield* index.value.allNext(version, view.version())) {
     if (meter.shouldYieldAfter(0.25)) yield;
-    if (change.kind !== tree || !isAtOrBelow(change.path, path) || takes?.(change.path) === false) continue;
+    if (!covers(change)) continue;
     if (change.isErased) return refuse(erasedFrom(version, change));
     past.set(change.path, change);
   }

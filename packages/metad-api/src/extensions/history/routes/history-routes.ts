@@ -75,6 +75,10 @@ export const entrySchema = (records: HistoryRecords) =>
       author: z.string(),
       undo: z.boolean(),
       changed: z.array(CHANGE).nullable(),
+      trimmed: z
+        .boolean()
+        .optional()
+        .describe('Whether `changed` is null because the version is older than the history'),
       records: records.schema,
       erased: z
         .array(

@@ -67,14 +67,21 @@ function* hasRowBelow({ view, meter }: Scan, path: string, counts: (row: string)
 }
 
 /**
- * Returns the paths that a write sets, and those of the values in the branches that it clears. They stand in for its
+ * Returns the paths that a write sets or restores, and those of the values in the branches that it clears. They stand in for its
  * changes if it has more than a preview lists.
  */
-function* leavesOfOperations({ view }: Scan, operations: Operations): Steps<string[]> {
+function* leavesOfOperations({ view, meter }: Scan, operations: Operations): Steps<string[]> {
   const paths: string[] = [];
   const until = (path: string): boolean => paths.push(path) >= MAX_CHANGED_NAMES;
   const reader = new LeafReader(view, { maxLeaves: 0, maxBytes: 0 });
-  for (const operation of isUndo(operations) ? [] : operations) {
+  if (isUndo(operations)) {
+    for (const [, path] of view.kept().names(operations[0].version, [['data', ROOT]])) {
+      if (until(path)) break;
+      if (meter.shouldYieldAfter(QUERY_COST)) yield;
+    }
+    return paths;
+  }
+  for (const operation of operations) {
     if (!('tree' in operation) || operation.tree !== 'data') continue;
     if ('leaves' in operation) for (const [path] of operation.leaves) paths.push(path);
     const cleared =

@@ -1,10 +1,10 @@
 import type Database from 'better-sqlite3';
-import { asideTables } from '../apply/history/aside-tables.ts';
-import type { ChangedName } from '../apply/history/history-changes.ts';
-import type { ChangeKind } from '../commands/command.ts';
-import { isAtOrBelow, parentOf, ROOT, rangeBelow } from '../commands/path.ts';
-import type { TreeName } from '../commands/state-content.ts';
-import type { Version } from '../commands/version.ts';
+import type { ChangeKind } from '../../commands/command.ts';
+import { isAtOrBelow, parentOf, ROOT, rangeBelow } from '../../commands/path.ts';
+import type { TreeName } from '../../commands/state-content.ts';
+import type { Version } from '../../commands/version.ts';
+import { asideTables } from './aside-tables.ts';
+import type { ChangedName } from './history-changes.ts';
 
 /** The deepest branch that contains all values of one tree that a version changed. */
 export interface KeptBranch {
