@@ -15,6 +15,7 @@ components:
         id:
           type: integer
           minimum: 0
+          format: int64
         state:
           type: string
           enum:
@@ -27,18 +28,22 @@ components:
         current_term:
           type: integer
           minimum: 0
+          format: int64
         current_leader:
           type:
             - integer
             - "null"
           minimum: 0
+          format: int64
         last_log_index:
           type: integer
           minimum: 0
+          format: int64
         last_log_term:
           type: integer
           minimum: 0
           description: The term of the last entry in the log
+          format: int64
         last_applied:
           type:
             - object
@@ -50,15 +55,18 @@ components:
                 term:
                   type: integer
                   minimum: 0
+                  format: int64
                 node_id:
                   type: integer
                   minimum: 0
+                  format: int64
               required:
                 - term
                 - node_id
             index:
               type: integer
               minimum: 0
+              format: int64
           required:
             - leader_id
             - index
@@ -76,15 +84,18 @@ components:
                     term:
                       type: integer
                       minimum: 0
+                      format: int64
                     node_id:
                       type: integer
                       minimum: 0
+                      format: int64
                   required:
                     - term
                     - node_id
                 index:
                   type: integer
                   minimum: 0
+                  format: int64
               required:
                 - leader_id
                 - index
@@ -98,6 +109,7 @@ components:
                     items:
                       type: integer
                       minimum: 0
+                      format: int64
                   description: The ids of the voters. There are two lists during a membership change (joint consensus)
                 nodes:
                   type: object
@@ -139,15 +151,18 @@ components:
                   term:
                     type: integer
                     minimum: 0
+                    format: int64
                   node_id:
                     type: integer
                     minimum: 0
+                    format: int64
                 required:
                   - term
                   - node_id
               index:
                 type: integer
                 minimum: 0
+                format: int64
             required:
               - leader_id
               - index
@@ -180,6 +195,7 @@ components:
           type: integer
           minimum: 0
           description: How many more voters can fail without a loss of quorum
+          format: int64
         release:
           type: string
           description: The version of the program
@@ -187,28 +203,34 @@ components:
           type: integer
           minimum: 0
           description: The feature level of the cluster
+          format: int64
         max_feature_level:
           type: integer
           minimum: 0
           description: The highest feature level that the node allows
+          format: int64
         version:
           type: integer
           minimum: 0
           description: The version of the node's data
+          format: int64
         erased_version:
           type: integer
           minimum: 0
           description: The data version of the last permanent erase that the node has applied
+          format: int64
         cleared_version:
           type: integer
           minimum: 0
           description: The data version of the last permanent erase whose data has also been purged from the node's files
+          format: int64
         unconfirmed_restore:
           type: object
           properties:
             version:
               type: integer
               minimum: 0
+              format: int64
             last_write:
               type:
                 - string
@@ -228,7 +250,9 @@ components:
             - "null"
           description: The progress of the current rewrite of the node's database files, or why the last rewrite failed
         disk_free_bytes:
-          type: number
+          type: integer
+          minimum: 0
+          format: int64
         disk_short:
           type: boolean
           description: Whether the disk has too little free space for more writes
@@ -241,10 +265,12 @@ components:
           type: integer
           minimum: 0
           description: The size of the replicated state
+          format: int64
         max_state_bytes:
           type: integer
           minimum: 0
           description: The size limit of the replicated state that applies while this node is the leader (0 = no limit)
+          format: int64
         serving:
           type: string
           enum:
@@ -271,18 +297,22 @@ components:
           type: integer
           minimum: 0
           description: The size of the state database's write-ahead log while a long read transaction blocks its checkpoints; otherwise 0
+          format: int64
         delays_ms:
           type: object
           properties:
             disk:
               type: integer
               minimum: 0
+              format: int64
             network:
               type: integer
               minimum: 0
+              format: int64
             process:
               type: integer
               minimum: 0
+              format: int64
           required:
             - disk
             - network
@@ -302,9 +332,11 @@ components:
             delay_ms:
               type: integer
               minimum: 0
+              format: int64
             fastest_ms:
               type: integer
               minimum: 0
+              format: int64
           required:
             - cause
             - delay_ms
@@ -317,6 +349,7 @@ components:
               - integer
               - "null"
             minimum: 0
+            format: int64
           description: The node's round-trip time to each of the other voters that respond
         timeouts_ms:
           type: object
@@ -324,9 +357,11 @@ components:
             election_timeout:
               type: integer
               minimum: 0
+              format: int64
             propose_timeout:
               type: integer
               minimum: 0
+              format: int64
           required:
             - election_timeout
             - propose_timeout
@@ -355,17 +390,12 @@ components:
           items:
             type: integer
             minimum: 0
+            format: int64
           description: "On the leader: the members that are waiting for a snapshot"
         write_obstacles:
           type: object
           additionalProperties:
-            type: string
-            enum:
-              - unreachable
-              - brokenDisk
-              - fullDisk
-              - snapshot
-              - behind
+            $ref: "#/components/schemas/WriteObstacle"
           description: "On the leader: the voters that do not count toward a quorum for writes, each with the reason"
         passed_over:
           type: object
@@ -379,6 +409,7 @@ components:
           type: integer
           minimum: 0
           description: The preference for this node as the leader. Higher numbers are preferred
+          format: int64
         clock_skew_ms:
           type:
             - number
@@ -401,18 +432,22 @@ components:
               type: integer
               minimum: 0
               description: The CPU use of the node's process in the last 10 s. One core is 100
+              format: int64
             reads_per_second:
               type: integer
               minimum: 0
               description: The metadata requests that the node has completed in the last 10 s
+              format: int64
             waiters:
               type: integer
               minimum: 0
               description: The open long polls and streams
+              format: int64
             max_waiters:
               type: integer
               minimum: 0
               description: The limit for open long polls and streams
+              format: int64
           required:
             - cpu_percent
             - reads_per_second
@@ -423,6 +458,7 @@ components:
           type: integer
           minimum: 0
           description: Log lines that the node has dropped since its start
+          format: int64
         config_invalid:
           type: boolean
           description: Whether metad --check would reject the node's current configuration files
@@ -452,6 +488,7 @@ components:
               id:
                 type: integer
                 minimum: 0
+                format: int64
               host:
                 type: string
             required:
@@ -475,12 +512,14 @@ components:
                   - "null"
                 minimum: 0
                 description: How long the learner has been disconnected from this node
+                format: int64
               remove_after_ms:
                 type:
                   - integer
                   - "null"
                 minimum: 0
                 description: "How long the learner may be disconnected before the leader removes it. Null: it is never removed"
+                format: int64
             required:
               - invitation
               - admits
@@ -495,6 +534,7 @@ components:
               id:
                 type: integer
                 minimum: 0
+                format: int64
               name:
                 type: string
                 description: HOSTNAME@ADDRESS
@@ -544,6 +584,7 @@ components:
             version:
               type: integer
               minimum: 0
+              format: int64
             checksum:
               type: string
               pattern: ^[\da-f]{64}$
@@ -552,6 +593,7 @@ components:
               type: integer
               minimum: 0
               description: The size of the stored backup file
+              format: int64
             encrypted:
               type: boolean
             every_seconds:
@@ -566,6 +608,7 @@ components:
             age_ms:
               type: integer
               minimum: 0
+              format: int64
             overdue:
               type: boolean
               description: Whether the backup is older than twice every_seconds, or was taken before this cluster was restored
@@ -600,6 +643,7 @@ components:
               version:
                 type: integer
                 minimum: 0
+                format: int64
               checksum:
                 type: string
                 pattern: ^[\da-f]{64}$
@@ -608,6 +652,7 @@ components:
                 type: integer
                 minimum: 0
                 description: The size of the stored backup file
+                format: int64
               encrypted:
                 type: boolean
               every_seconds:
@@ -622,6 +667,7 @@ components:
               age_ms:
                 type: integer
                 minimum: 0
+                format: int64
               overdue:
                 type: boolean
                 description: Whether the backup is older than twice every_seconds, or was taken before this cluster was restored
@@ -655,6 +701,7 @@ components:
               type: integer
               minimum: 0
               description: The Raft log index at which the data of the nodes was compared
+              format: int64
             time:
               type: string
               format: date-time
@@ -665,6 +712,7 @@ components:
                 - "null"
               minimum: 1
               description: The voter whose data an operator has declared to be the correct copy
+              format: int64
             result:
               type: string
               enum:
@@ -699,6 +747,7 @@ components:
                       - "null"
                     minimum: 1
                     description: The node from which this node installed a snapshot that no quorum had verified. Because the data is a copy, a matching hash does not confirm the sender's data, but a different hash still counts as a disagreement
+                    format: int64
                 required:
                   - verdict
                   - hash
@@ -723,6 +772,7 @@ components:
           items:
             type: integer
             minimum: 0
+            format: int64
           description: The other members that have requested a repair of their damaged data
         last_repair:
           type:
@@ -754,6 +804,7 @@ components:
             - "null"
           minimum: 0
           description: The id of the node from which this node installed a snapshot that is still unverified. Null once a consistency check has verified the data
+          format: int64
         running_state:
           type: object
           properties:
@@ -770,11 +821,13 @@ components:
                 term:
                   type: integer
                   minimum: 0
+                  format: int64
                 node_id:
                   type:
                     - integer
                     - "null"
                   minimum: 0
+                  format: int64
               required:
                 - term
                 - node_id
@@ -794,15 +847,18 @@ components:
                 term:
                   type: integer
                   minimum: 0
+                  format: int64
                 node_id:
                   type: integer
                   minimum: 0
+                  format: int64
               required:
                 - term
                 - node_id
             index:
               type: integer
               minimum: 0
+              format: int64
           required:
             - leader_id
             - index
@@ -818,15 +874,18 @@ components:
                 term:
                   type: integer
                   minimum: 0
+                  format: int64
                 node_id:
                   type: integer
                   minimum: 0
+                  format: int64
               required:
                 - term
                 - node_id
             index:
               type: integer
               minimum: 0
+              format: int64
           required:
             - leader_id
             - index
@@ -835,6 +894,7 @@ components:
           type:
             - integer
             - "null"
+          format: int64
         last_quorum_acked:
           type:
             - integer
@@ -923,6 +983,14 @@ components:
         - last_quorum_acked
         - instance
         - instances
+    WriteObstacle:
+      type: string
+      enum:
+        - unreachable
+        - brokenDisk
+        - fullDisk
+        - snapshot
+        - behind
   parameters: {}
 paths:
   /health:
@@ -990,6 +1058,7 @@ paths:
                         properties:
                           code:
                             type: integer
+                            format: int64
                           message:
                             type: string
                         required:
@@ -1221,6 +1290,7 @@ paths:
                         properties:
                           code:
                             type: integer
+                            format: int64
                           message:
                             type: string
                         required:
@@ -1330,6 +1400,7 @@ paths:
                         properties:
                           code:
                             type: integer
+                            format: int64
                           message:
                             type: string
                         required:
@@ -1409,15 +1480,18 @@ paths:
                               term:
                                 type: integer
                                 minimum: 0
+                                format: int64
                               node_id:
                                 type: integer
                                 minimum: 0
+                                format: int64
                             required:
                               - term
                               - node_id
                           index:
                             type: integer
                             minimum: 0
+                            format: int64
                         required:
                           - leader_id
                           - index
@@ -1438,6 +1512,7 @@ paths:
                               items:
                                 type: integer
                                 minimum: 0
+                                format: int64
                             description: The ids of the voters. There are two lists during a membership change (joint consensus)
                           nodes:
                             type: object
@@ -1491,6 +1566,7 @@ paths:
                         properties:
                           code:
                             type: integer
+                            format: int64
                           message:
                             type: string
                         required:
@@ -1566,15 +1642,18 @@ paths:
                             term:
                               type: integer
                               minimum: 0
+                              format: int64
                             node_id:
                               type: integer
                               minimum: 0
+                              format: int64
                           required:
                             - term
                             - node_id
                         index:
                           type: integer
                           minimum: 0
+                          format: int64
                       required:
                         - leader_id
                         - index
@@ -1617,6 +1696,7 @@ paths:
                         properties:
                           code:
                             type: integer
+                            format: int64
                           message:
                             type: string
                         required:
@@ -1667,6 +1747,7 @@ paths:
                   prefixItems:
                     - type: integer
                       minimum: 1
+                      format: int64
                     - type: string
                       description: HOST:PORT
                 - type: object
@@ -1674,6 +1755,7 @@ paths:
                     node_id:
                       type: integer
                       minimum: 1
+                      format: int64
                     addr:
                       type: string
                       description: HOST:PORT
@@ -1709,15 +1791,18 @@ paths:
                               term:
                                 type: integer
                                 minimum: 0
+                                format: int64
                               node_id:
                                 type: integer
                                 minimum: 0
+                                format: int64
                             required:
                               - term
                               - node_id
                           index:
                             type: integer
                             minimum: 0
+                            format: int64
                         required:
                           - leader_id
                           - index
@@ -1738,6 +1823,7 @@ paths:
                               items:
                                 type: integer
                                 minimum: 0
+                                format: int64
                             description: The ids of the voters. There are two lists during a membership change (joint consensus)
                           nodes:
                             type: object
@@ -1791,6 +1877,7 @@ paths:
                         properties:
                           code:
                             type: integer
+                            format: int64
                           message:
                             type: string
                         required:
@@ -1838,6 +1925,7 @@ paths:
             schema:
               type: integer
               minimum: 1
+              format: int64
       responses:
         "200":
           description: Done, with the new membership
@@ -1867,15 +1955,18 @@ paths:
                               term:
                                 type: integer
                                 minimum: 0
+                                format: int64
                               node_id:
                                 type: integer
                                 minimum: 0
+                                format: int64
                             required:
                               - term
                               - node_id
                           index:
                             type: integer
                             minimum: 0
+                            format: int64
                         required:
                           - leader_id
                           - index
@@ -1896,6 +1987,7 @@ paths:
                               items:
                                 type: integer
                                 minimum: 0
+                                format: int64
                             description: The ids of the voters. There are two lists during a membership change (joint consensus)
                           nodes:
                             type: object
@@ -1949,6 +2041,7 @@ paths:
                         properties:
                           code:
                             type: integer
+                            format: int64
                           message:
                             type: string
                         required:
@@ -1998,6 +2091,7 @@ paths:
               items:
                 type: integer
                 minimum: 1
+                format: int64
               minItems: 1
       responses:
         "200":
@@ -2028,15 +2122,18 @@ paths:
                               term:
                                 type: integer
                                 minimum: 0
+                                format: int64
                               node_id:
                                 type: integer
                                 minimum: 0
+                                format: int64
                             required:
                               - term
                               - node_id
                           index:
                             type: integer
                             minimum: 0
+                            format: int64
                         required:
                           - leader_id
                           - index
@@ -2057,6 +2154,7 @@ paths:
                               items:
                                 type: integer
                                 minimum: 0
+                                format: int64
                             description: The ids of the voters. There are two lists during a membership change (joint consensus)
                           nodes:
                             type: object
@@ -2110,6 +2208,7 @@ paths:
                         properties:
                           code:
                             type: integer
+                            format: int64
                           message:
                             type: string
                         required:
@@ -2157,6 +2256,7 @@ paths:
             schema:
               type: integer
               description: The id of the new leader. If the body is missing or null, the current leader chooses its successor
+              format: int64
       responses:
         "200":
           description: Done, with the new membership
@@ -2186,15 +2286,18 @@ paths:
                               term:
                                 type: integer
                                 minimum: 0
+                                format: int64
                               node_id:
                                 type: integer
                                 minimum: 0
+                                format: int64
                             required:
                               - term
                               - node_id
                           index:
                             type: integer
                             minimum: 0
+                            format: int64
                         required:
                           - leader_id
                           - index
@@ -2215,6 +2318,7 @@ paths:
                               items:
                                 type: integer
                                 minimum: 0
+                                format: int64
                             description: The ids of the voters. There are two lists during a membership change (joint consensus)
                           nodes:
                             type: object
@@ -2268,6 +2372,7 @@ paths:
                         properties:
                           code:
                             type: integer
+                            format: int64
                           message:
                             type: string
                         required:
@@ -2320,6 +2425,7 @@ paths:
                     prefixItems:
                       - type: integer
                         minimum: 1
+                        format: int64
                       - type: string
                         description: HOST:PORT
                   - type: object
@@ -2327,6 +2433,7 @@ paths:
                       node_id:
                         type: integer
                         minimum: 1
+                        format: int64
                       addr:
                         type: string
                         description: HOST:PORT
@@ -2389,6 +2496,7 @@ paths:
                         properties:
                           code:
                             type: integer
+                            format: int64
                           message:
                             type: string
                         required:
@@ -2426,6 +2534,7 @@ paths:
             items:
               type: integer
               minimum: 1
+              format: int64
           required: false
           name: without
           in: query
@@ -2443,6 +2552,7 @@ paths:
                   items:
                     type: integer
                     minimum: 1
+                    format: int64
               additionalProperties: false
       responses:
         "200":
@@ -2499,6 +2609,7 @@ paths:
                         properties:
                           code:
                             type: integer
+                            format: int64
                           message:
                             type: string
                         required:
@@ -2559,22 +2670,27 @@ paths:
                               term:
                                 type: integer
                                 minimum: 0
+                                format: int64
                               node_id:
                                 type: integer
                                 minimum: 0
+                                format: int64
                             required:
                               - term
                               - node_id
                           index:
                             type: integer
                             minimum: 0
+                            format: int64
                         required:
                           - leader_id
                           - index
                       version:
                         type: integer
+                        format: int64
                       bytes:
                         type: integer
+                        format: int64
                     required:
                       - log_id
                       - version
@@ -2615,6 +2731,7 @@ paths:
                         properties:
                           code:
                             type: integer
+                            format: int64
                           message:
                             type: string
                         required:
@@ -2668,8 +2785,10 @@ paths:
                     properties:
                       bytes_before:
                         type: integer
+                        format: int64
                       bytes:
                         type: integer
+                        format: int64
                     required:
                       - bytes_before
                       - bytes
@@ -2709,6 +2828,7 @@ paths:
                         properties:
                           code:
                             type: integer
+                            format: int64
                           message:
                             type: string
                         required:
@@ -2804,6 +2924,7 @@ paths:
                         properties:
                           code:
                             type: integer
+                            format: int64
                           message:
                             type: string
                         required:
@@ -2849,6 +2970,7 @@ paths:
                   type: integer
                   minimum: 1
                   description: The voter whose data is declared correct. Every node with different data replaces its own copy
+                  format: int64
               additionalProperties: false
       responses:
         "200":
@@ -2874,6 +2996,7 @@ paths:
                         type: integer
                         minimum: 0
                         description: The Raft log index at which the data of the nodes was compared
+                        format: int64
                       time:
                         type: string
                         format: date-time
@@ -2884,6 +3007,7 @@ paths:
                           - "null"
                         minimum: 1
                         description: The voter whose data an operator has declared to be the correct copy
+                        format: int64
                       result:
                         type: string
                         enum:
@@ -2918,6 +3042,7 @@ paths:
                                 - "null"
                               minimum: 1
                               description: The node from which this node installed a snapshot that no quorum had verified. Because the data is a copy, a matching hash does not confirm the sender's data, but a different hash still counts as a disagreement
+                              format: int64
                           required:
                             - verdict
                             - hash
@@ -2964,6 +3089,7 @@ paths:
                         properties:
                           code:
                             type: integer
+                            format: int64
                           message:
                             type: string
                         required:
@@ -3048,6 +3174,7 @@ paths:
                         properties:
                           code:
                             type: integer
+                            format: int64
                           message:
                             type: string
                         required:

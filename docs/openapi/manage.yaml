@@ -14,6 +14,7 @@ components:
       properties:
         code:
           type: integer
+          format: int64
         message:
           type: string
         type:
@@ -43,6 +44,7 @@ components:
             index:
               type: integer
               minimum: 0
+              format: int64
           required:
             - list
             - index
@@ -189,6 +191,7 @@ components:
         hosts:
           type: integer
           description: The number of hosts that use the profile. /v1/hosts?profile=NAME lists them
+          format: int64
         warnings:
           type: array
           items:
@@ -885,8 +888,10 @@ components:
       properties:
         hosts:
           type: integer
+          format: int64
         ranges:
           type: integer
+          format: int64
         networks:
           type: array
           items:
@@ -896,8 +901,10 @@ components:
                 type: string
               hosts:
                 type: integer
+                format: int64
               ranges:
                 type: integer
+                format: int64
             required:
               - name
               - hosts
@@ -933,6 +940,7 @@ components:
                   - integer
                   - "null"
                 description: The HTTP status of the last request
+                format: int64
               waiting:
                 type: boolean
                 description: Whether the host has an open long poll or stream
@@ -963,6 +971,7 @@ components:
             properties:
               node:
                 type: integer
+                format: int64
               reason:
                 type: string
               awaySince:
@@ -984,15 +993,20 @@ components:
           properties:
             hosts:
               type: integer
+              format: int64
             served:
               type: integer
+              format: int64
             refused:
               type: integer
+              format: int64
             silent:
               type: integer
+              format: int64
             failed:
               type: integer
               description: The number of guests, in any state, that report that they could not apply a change
+              format: int64
             causes:
               type: array
               items:
@@ -1013,6 +1027,7 @@ components:
                       - gateway
                   count:
                     type: integer
+                    format: int64
                 required:
                   - cause
                   - count
@@ -1031,15 +1046,20 @@ components:
             properties:
               hosts:
                 type: integer
+                format: int64
               served:
                 type: integer
+                format: int64
               refused:
                 type: integer
+                format: int64
               silent:
                 type: integer
+                format: int64
               failed:
                 type: integer
                 description: The number of guests, in any state, that report that they could not apply a change
+                format: int64
               causes:
                 type: array
                 items:
@@ -1060,6 +1080,7 @@ components:
                         - gateway
                     count:
                       type: integer
+                      format: int64
                   required:
                     - cause
                     - count
@@ -1083,6 +1104,7 @@ components:
                 type: string
               refused:
                 type: integer
+                format: int64
             required:
               - network
               - refused
@@ -1106,6 +1128,7 @@ components:
             properties:
               node:
                 type: integer
+                format: int64
               reason:
                 type: string
               awaySince:
@@ -1279,6 +1302,7 @@ components:
                     properties:
                       version:
                         type: integer
+                        format: int64
                       step:
                         type: string
                         enum:
@@ -1365,6 +1389,7 @@ components:
         total:
           type: integer
           description: The number of matching hosts on all pages. Absent with the default sort order
+          format: int64
         surveyed:
           type:
             - string
@@ -1378,6 +1403,7 @@ components:
             properties:
               node:
                 type: integer
+                format: int64
               reason:
                 type: string
               awaySince:
@@ -1492,6 +1518,7 @@ components:
         version:
           type: integer
           exclusiveMinimum: 0
+          format: int64
         absent:
           type: boolean
           enum:
@@ -1562,15 +1589,19 @@ components:
           properties:
             hosts:
               type: integer
+              format: int64
             addresses:
               type: integer
+              format: int64
             ranges:
               type: integer
+              format: int64
             exact:
               type: boolean
             refused:
               type: integer
               description: The number of guests that sent a request in the last 24 hours, and that would be refused after the write
+              format: int64
             refusedExact:
               type: boolean
               description: False if the request logs are incomplete, so `refused` may be too low
@@ -1604,6 +1635,7 @@ components:
                 properties:
                   count:
                     type: integer
+                    format: int64
                   paths:
                     type: array
                     items:
@@ -1621,6 +1653,7 @@ components:
                 properties:
                   count:
                     type: integer
+                    format: int64
                   paths:
                     type: array
                     items:
@@ -1711,6 +1744,7 @@ components:
         token:
           type: integer
           description: The fencing token, which is higher for each acquisition
+          format: int64
         holder:
           type: string
         ttl:
@@ -1726,6 +1760,7 @@ components:
       properties:
         version:
           type: integer
+          format: int64
         ip:
           type: string
         host:
@@ -1763,10 +1798,12 @@ components:
           type:
             - integer
             - "null"
+          format: int64
         mapping:
           type:
             - integer
             - "null"
+          format: int64
         branches:
           type: array
           items:
@@ -1778,6 +1815,7 @@ components:
                 type: string
               layer:
                 type: integer
+                format: int64
               leaves:
                 type: array
                 items:
@@ -1812,6 +1850,7 @@ components:
                 type: string
               status:
                 type: integer
+                format: int64
               certain:
                 type: boolean
               reason:
@@ -1827,6 +1866,7 @@ components:
           properties:
             status:
               type: integer
+              format: int64
             document: {}
             truncated:
               type: boolean
@@ -1920,6 +1960,7 @@ components:
             properties:
               node:
                 type: integer
+                format: int64
               reason:
                 type: string
               awaySince:
@@ -1936,6 +1977,7 @@ components:
             properties:
               node:
                 type: integer
+                format: int64
               cause:
                 type: string
                 enum:
@@ -1964,6 +2006,7 @@ components:
           description: The time of the last response, or of the start of an open request
         node:
           type: integer
+          format: int64
         address:
           type: string
         identified:
@@ -1999,12 +2042,15 @@ components:
             - integer
             - "null"
           description: Null before the first response
+          format: int64
         version:
           type: integer
+          format: int64
         waiting:
           type: boolean
         count:
           type: integer
+          format: int64
         reason:
           type:
             - string
@@ -2029,6 +2075,7 @@ components:
             limit:
               type: integer
               minimum: 0
+              format: int64
             message:
               type: string
               maxLength: 160
@@ -2041,12 +2088,14 @@ components:
               properties:
                 applied:
                   type: integer
+                  format: int64
               required:
                 - applied
             - type: object
               properties:
                 failed:
                   type: integer
+                  format: int64
                 step:
                   type: string
                   enum:
@@ -2085,9 +2134,11 @@ components:
               served:
                 type: integer
                 description: "Served guests: hosts, and addresses without a host"
+                format: int64
               refused:
                 type: integer
                 description: Refused guests
+                format: int64
               causes:
                 type: array
                 items:
@@ -2108,6 +2159,7 @@ components:
                         - gateway
                     count:
                       type: integer
+                      format: int64
                   required:
                     - cause
                     - count
@@ -2118,6 +2170,7 @@ components:
               failed:
                 type: integer
                 description: The number of guests, in any state, that report that they could not apply a change
+                format: int64
               steps:
                 type: array
                 items:
@@ -2132,6 +2185,7 @@ components:
                         - reload
                     count:
                       type: integer
+                      format: int64
                   required:
                     - step
                     - count
@@ -2141,12 +2195,16 @@ components:
                 properties:
                   served:
                     type: integer
+                    format: int64
                   refused:
                     type: integer
+                    format: int64
                   silent:
                     type: integer
+                    format: int64
                   failed:
                     type: integer
+                    format: int64
                 required:
                   - served
                   - refused
@@ -2158,12 +2216,16 @@ components:
                 properties:
                   served:
                     type: integer
+                    format: int64
                   refused:
                     type: integer
+                    format: int64
                   silent:
                     type: integer
+                    format: int64
                   failed:
                     type: integer
+                    format: int64
                 required:
                   - served
                   - refused
@@ -2190,6 +2252,7 @@ components:
             properties:
               node:
                 type: integer
+                format: int64
               reason:
                 type: string
               awaySince:
@@ -2213,6 +2276,7 @@ components:
       properties:
         version:
           type: integer
+          format: int64
         complete:
           type: boolean
           description: True if no host is `behind` or `unknown`. With `applied`, no host may be `failed` or `delivered` either
@@ -2224,27 +2288,35 @@ components:
             - integer
             - "null"
           description: "If `exact` is false: the version whose changes are not recorded"
+          format: int64
         supersededBy:
           type:
             - integer
             - "null"
           description: A later version that has replaced a change before a host received it. The rollout can then never complete
+          format: int64
         counts:
           type: object
           properties:
             delivered:
               type: integer
+              format: int64
             behind:
               type: integer
+              format: int64
             idle:
               type: integer
+              format: int64
             unknown:
               type: integer
+              format: int64
             applied:
               type: integer
               description: The number of hosts that have applied the version. This count and `failed` are present only with applied=true
+              format: int64
             failed:
               type: integer
+              format: int64
           required:
             - delivered
             - behind
@@ -2253,6 +2325,7 @@ components:
         failingBefore:
           type: integer
           description: "Only with `applied`: how many of the failed hosts were failing before this version"
+          format: int64
         hosts:
           type: array
           items:
@@ -2266,6 +2339,7 @@ components:
             properties:
               node:
                 type: integer
+                format: int64
               reason:
                 type: string
               awaySince:
@@ -2315,6 +2389,7 @@ components:
             - integer
             - "null"
           description: The node that served the request that determines `state`. `path`, `version`, `time` and `waiting` describe the same request
+          format: int64
         path:
           type:
             - string
@@ -2324,6 +2399,7 @@ components:
             - integer
             - "null"
           description: The last version that was sent for this path
+          format: int64
         time:
           type:
             - string
@@ -2341,18 +2417,21 @@ components:
             - integer
             - "null"
           description: The later version that replaced the change before this host received it
+          format: int64
         claim:
           anyOf:
             - type: object
               properties:
                 applied:
                   type: integer
+                  format: int64
               required:
                 - applied
             - type: object
               properties:
                 failed:
                   type: integer
+                  format: int64
                 step:
                   type: string
                   enum:
@@ -2370,6 +2449,7 @@ components:
             - integer
             - "null"
           description: "Only with `applied`: the earlier version since which a failed host has been failing"
+          format: int64
         lockedOut:
           type: boolean
           description: "Only with `applied`: whether a failed host has lost its access to the metadata"
@@ -2390,6 +2470,7 @@ components:
       properties:
         version:
           type: integer
+          format: int64
         time:
           type: string
           format: date-time
@@ -2403,6 +2484,9 @@ components:
             - "null"
           items:
             $ref: "#/components/schemas/Change"
+        trimmed:
+          type: boolean
+          description: Whether `changed` is null because the version is older than the history
         records:
           type: array
           items:
@@ -2458,6 +2542,7 @@ components:
         versions:
           type: integer
           description: The number of versions with old values at or below the path
+          format: int64
         present:
           type: boolean
           description: Whether the path has current values. An erase does not remove them
@@ -2466,6 +2551,7 @@ components:
           properties:
             count:
               type: integer
+              format: int64
             erased:
               type: boolean
               description: "Always true: an erase removes the hidden values"
@@ -2627,6 +2713,7 @@ components:
                 type: string
               requests:
                 type: integer
+                format: int64
               lastSeen:
                 type: string
                 format: date-time
@@ -2658,8 +2745,10 @@ components:
                   - ES256
             lifetime:
               type: integer
+              format: int64
             rotation:
               type: integer
+              format: int64
           required:
             - issuer
             - algorithms
@@ -2675,6 +2764,7 @@ components:
                 type: string
               node:
                 type: integer
+                format: int64
               algorithm:
                 type: string
                 enum:
@@ -2835,6 +2925,7 @@ components:
         id:
           type: integer
           minimum: 0
+          format: int64
         state:
           type: string
           enum:
@@ -2847,18 +2938,22 @@ components:
         current_term:
           type: integer
           minimum: 0
+          format: int64
         current_leader:
           type:
             - integer
             - "null"
           minimum: 0
+          format: int64
         last_log_index:
           type: integer
           minimum: 0
+          format: int64
         last_log_term:
           type: integer
           minimum: 0
           description: The term of the last entry in the log
+          format: int64
         last_applied:
           type:
             - object
@@ -2870,15 +2965,18 @@ components:
                 term:
                   type: integer
                   minimum: 0
+                  format: int64
                 node_id:
                   type: integer
                   minimum: 0
+                  format: int64
               required:
                 - term
                 - node_id
             index:
               type: integer
               minimum: 0
+              format: int64
           required:
             - leader_id
             - index
@@ -2896,15 +2994,18 @@ components:
                     term:
                       type: integer
                       minimum: 0
+                      format: int64
                     node_id:
                       type: integer
                       minimum: 0
+                      format: int64
                   required:
                     - term
                     - node_id
                 index:
                   type: integer
                   minimum: 0
+                  format: int64
               required:
                 - leader_id
                 - index
@@ -2918,6 +3019,7 @@ components:
                     items:
                       type: integer
                       minimum: 0
+                      format: int64
                   description: The ids of the voters. There are two lists during a membership change (joint consensus)
                 nodes:
                   type: object
@@ -2959,15 +3061,18 @@ components:
                   term:
                     type: integer
                     minimum: 0
+                    format: int64
                   node_id:
                     type: integer
                     minimum: 0
+                    format: int64
                 required:
                   - term
                   - node_id
               index:
                 type: integer
                 minimum: 0
+                format: int64
             required:
               - leader_id
               - index
@@ -3000,6 +3105,7 @@ components:
           type: integer
           minimum: 0
           description: How many more voters can fail without a loss of quorum
+          format: int64
         release:
           type: string
           description: The version of the program
@@ -3007,28 +3113,34 @@ components:
           type: integer
           minimum: 0
           description: The feature level of the cluster
+          format: int64
         max_feature_level:
           type: integer
           minimum: 0
           description: The highest feature level that the node allows
+          format: int64
         version:
           type: integer
           minimum: 0
           description: The version of the node's data
+          format: int64
         erased_version:
           type: integer
           minimum: 0
           description: The data version of the last permanent erase that the node has applied
+          format: int64
         cleared_version:
           type: integer
           minimum: 0
           description: The data version of the last permanent erase whose data has also been purged from the node's files
+          format: int64
         unconfirmed_restore:
           type: object
           properties:
             version:
               type: integer
               minimum: 0
+              format: int64
             last_write:
               type:
                 - string
@@ -3048,7 +3160,9 @@ components:
             - "null"
           description: The progress of the current rewrite of the node's database files, or why the last rewrite failed
         disk_free_bytes:
-          type: number
+          type: integer
+          minimum: 0
+          format: int64
         disk_short:
           type: boolean
           description: Whether the disk has too little free space for more writes
@@ -3061,10 +3175,12 @@ components:
           type: integer
           minimum: 0
           description: The size of the replicated state
+          format: int64
         max_state_bytes:
           type: integer
           minimum: 0
           description: The size limit of the replicated state that applies while this node is the leader (0 = no limit)
+          format: int64
         serving:
           type: string
           enum:
@@ -3091,18 +3207,22 @@ components:
           type: integer
           minimum: 0
           description: The size of the state database's write-ahead log while a long read transaction blocks its checkpoints; otherwise 0
+          format: int64
         delays_ms:
           type: object
           properties:
             disk:
               type: integer
               minimum: 0
+              format: int64
             network:
               type: integer
               minimum: 0
+              format: int64
             process:
               type: integer
               minimum: 0
+              format: int64
           required:
             - disk
             - network
@@ -3122,9 +3242,11 @@ components:
             delay_ms:
               type: integer
               minimum: 0
+              format: int64
             fastest_ms:
               type: integer
               minimum: 0
+              format: int64
           required:
             - cause
             - delay_ms
@@ -3137,6 +3259,7 @@ components:
               - integer
               - "null"
             minimum: 0
+            format: int64
           description: The node's round-trip time to each of the other voters that respond
         timeouts_ms:
           type: object
@@ -3144,9 +3267,11 @@ components:
             election_timeout:
               type: integer
               minimum: 0
+              format: int64
             propose_timeout:
               type: integer
               minimum: 0
+              format: int64
           required:
             - election_timeout
             - propose_timeout
@@ -3175,17 +3300,12 @@ components:
           items:
             type: integer
             minimum: 0
+            format: int64
           description: "On the leader: the members that are waiting for a snapshot"
         write_obstacles:
           type: object
           additionalProperties:
-            type: string
-            enum:
-              - unreachable
-              - brokenDisk
-              - fullDisk
-              - snapshot
-              - behind
+            $ref: "#/components/schemas/WriteObstacle"
           description: "On the leader: the voters that do not count toward a quorum for writes, each with the reason"
         passed_over:
           type: object
@@ -3199,6 +3319,7 @@ components:
           type: integer
           minimum: 0
           description: The preference for this node as the leader. Higher numbers are preferred
+          format: int64
         clock_skew_ms:
           type:
             - number
@@ -3221,18 +3342,22 @@ components:
               type: integer
               minimum: 0
               description: The CPU use of the node's process in the last 10 s. One core is 100
+              format: int64
             reads_per_second:
               type: integer
               minimum: 0
               description: The metadata requests that the node has completed in the last 10 s
+              format: int64
             waiters:
               type: integer
               minimum: 0
               description: The open long polls and streams
+              format: int64
             max_waiters:
               type: integer
               minimum: 0
               description: The limit for open long polls and streams
+              format: int64
           required:
             - cpu_percent
             - reads_per_second
@@ -3243,6 +3368,7 @@ components:
           type: integer
           minimum: 0
           description: Log lines that the node has dropped since its start
+          format: int64
         config_invalid:
           type: boolean
           description: Whether metad --check would reject the node's current configuration files
@@ -3272,6 +3398,7 @@ components:
               id:
                 type: integer
                 minimum: 0
+                format: int64
               host:
                 type: string
             required:
@@ -3295,12 +3422,14 @@ components:
                   - "null"
                 minimum: 0
                 description: How long the learner has been disconnected from this node
+                format: int64
               remove_after_ms:
                 type:
                   - integer
                   - "null"
                 minimum: 0
                 description: "How long the learner may be disconnected before the leader removes it. Null: it is never removed"
+                format: int64
             required:
               - invitation
               - admits
@@ -3315,6 +3444,7 @@ components:
               id:
                 type: integer
                 minimum: 0
+                format: int64
               name:
                 type: string
                 description: HOSTNAME@ADDRESS
@@ -3364,6 +3494,7 @@ components:
             version:
               type: integer
               minimum: 0
+              format: int64
             checksum:
               type: string
               pattern: ^[\da-f]{64}$
@@ -3372,6 +3503,7 @@ components:
               type: integer
               minimum: 0
               description: The size of the stored backup file
+              format: int64
             encrypted:
               type: boolean
             every_seconds:
@@ -3386,6 +3518,7 @@ components:
             age_ms:
               type: integer
               minimum: 0
+              format: int64
             overdue:
               type: boolean
               description: Whether the backup is older than twice every_seconds, or was taken before this cluster was restored
@@ -3420,6 +3553,7 @@ components:
               version:
                 type: integer
                 minimum: 0
+                format: int64
               checksum:
                 type: string
                 pattern: ^[\da-f]{64}$
@@ -3428,6 +3562,7 @@ components:
                 type: integer
                 minimum: 0
                 description: The size of the stored backup file
+                format: int64
               encrypted:
                 type: boolean
               every_seconds:
@@ -3442,6 +3577,7 @@ components:
               age_ms:
                 type: integer
                 minimum: 0
+                format: int64
               overdue:
                 type: boolean
                 description: Whether the backup is older than twice every_seconds, or was taken before this cluster was restored
@@ -3475,6 +3611,7 @@ components:
               type: integer
               minimum: 0
               description: The Raft log index at which the data of the nodes was compared
+              format: int64
             time:
               type: string
               format: date-time
@@ -3485,6 +3622,7 @@ components:
                 - "null"
               minimum: 1
               description: The voter whose data an operator has declared to be the correct copy
+              format: int64
             result:
               type: string
               enum:
@@ -3519,6 +3657,7 @@ components:
                       - "null"
                     minimum: 1
                     description: The node from which this node installed a snapshot that no quorum had verified. Because the data is a copy, a matching hash does not confirm the sender's data, but a different hash still counts as a disagreement
+                    format: int64
                 required:
                   - verdict
                   - hash
@@ -3543,6 +3682,7 @@ components:
           items:
             type: integer
             minimum: 0
+            format: int64
           description: The other members that have requested a repair of their damaged data
         last_repair:
           type:
@@ -3574,6 +3714,7 @@ components:
             - "null"
           minimum: 0
           description: The id of the node from which this node installed a snapshot that is still unverified. Null once a consistency check has verified the data
+          format: int64
         running_state:
           type: object
           properties:
@@ -3590,11 +3731,13 @@ components:
                 term:
                   type: integer
                   minimum: 0
+                  format: int64
                 node_id:
                   type:
                     - integer
                     - "null"
                   minimum: 0
+                  format: int64
               required:
                 - term
                 - node_id
@@ -3614,15 +3757,18 @@ components:
                 term:
                   type: integer
                   minimum: 0
+                  format: int64
                 node_id:
                   type: integer
                   minimum: 0
+                  format: int64
               required:
                 - term
                 - node_id
             index:
               type: integer
               minimum: 0
+              format: int64
           required:
             - leader_id
             - index
@@ -3638,15 +3784,18 @@ components:
                 term:
                   type: integer
                   minimum: 0
+                  format: int64
                 node_id:
                   type: integer
                   minimum: 0
+                  format: int64
               required:
                 - term
                 - node_id
             index:
               type: integer
               minimum: 0
+              format: int64
           required:
             - leader_id
             - index
@@ -3655,6 +3804,7 @@ components:
           type:
             - integer
             - "null"
+          format: int64
         last_quorum_acked:
           type:
             - integer
@@ -3743,12 +3893,21 @@ components:
         - last_quorum_acked
         - instance
         - instances
+    WriteObstacle:
+      type: string
+      enum:
+        - unreachable
+        - brokenDisk
+        - fullDisk
+        - snapshot
+        - behind
     MemberStatus:
       type: object
       properties:
         id:
           type: integer
           minimum: 0
+          format: int64
         state:
           type: string
           enum:
@@ -3761,18 +3920,22 @@ components:
         current_term:
           type: integer
           minimum: 0
+          format: int64
         current_leader:
           type:
             - integer
             - "null"
           minimum: 0
+          format: int64
         last_log_index:
           type: integer
           minimum: 0
+          format: int64
         last_log_term:
           type: integer
           minimum: 0
           description: The term of the last entry in the log
+          format: int64
         last_applied:
           type:
             - object
@@ -3784,15 +3947,18 @@ components:
                 term:
                   type: integer
                   minimum: 0
+                  format: int64
                 node_id:
                   type: integer
                   minimum: 0
+                  format: int64
               required:
                 - term
                 - node_id
             index:
               type: integer
               minimum: 0
+              format: int64
           required:
             - index
         membership_config:
@@ -3809,15 +3975,18 @@ components:
                     term:
                       type: integer
                       minimum: 0
+                      format: int64
                     node_id:
                       type: integer
                       minimum: 0
+                      format: int64
                   required:
                     - term
                     - node_id
                 index:
                   type: integer
                   minimum: 0
+                  format: int64
               required:
                 - leader_id
                 - index
@@ -3831,6 +4000,7 @@ components:
                     items:
                       type: integer
                       minimum: 0
+                      format: int64
                   description: The ids of the voters. There are two lists during a membership change (joint consensus)
                 nodes:
                   type: object
@@ -3871,15 +4041,18 @@ components:
                   term:
                     type: integer
                     minimum: 0
+                    format: int64
                   node_id:
                     type: integer
                     minimum: 0
+                    format: int64
                 required:
                   - term
                   - node_id
               index:
                 type: integer
                 minimum: 0
+                format: int64
             required:
               - leader_id
               - index
@@ -3914,6 +4087,7 @@ components:
             - "null"
           minimum: 0
           description: How many more voters can fail without a loss of quorum
+          format: int64
         release:
           type: string
           description: The version of the program
@@ -3921,28 +4095,34 @@ components:
           type: integer
           minimum: 0
           description: The feature level of the cluster
+          format: int64
         max_feature_level:
           type: integer
           minimum: 0
           description: The highest feature level that the node allows
+          format: int64
         version:
           type: integer
           minimum: 0
           description: The version of the node's data
+          format: int64
         erased_version:
           type: integer
           minimum: 0
           description: The data version of the last permanent erase that the node has applied
+          format: int64
         cleared_version:
           type: integer
           minimum: 0
           description: The data version of the last permanent erase whose data has also been purged from the node's files
+          format: int64
         unconfirmed_restore:
           type: object
           properties:
             version:
               type: integer
               minimum: 0
+              format: int64
             last_write:
               type:
                 - string
@@ -3962,7 +4142,9 @@ components:
             - "null"
           description: The progress of the current rewrite of the node's database files, or why the last rewrite failed
         disk_free_bytes:
-          type: number
+          type: integer
+          minimum: 0
+          format: int64
         disk_short:
           type: boolean
           description: Whether the disk has too little free space for more writes
@@ -3975,10 +4157,12 @@ components:
           type: integer
           minimum: 0
           description: The size of the replicated state
+          format: int64
         max_state_bytes:
           type: integer
           minimum: 0
           description: The size limit of the replicated state that applies while this node is the leader (0 = no limit)
+          format: int64
         serving:
           type: string
           enum:
@@ -4005,18 +4189,22 @@ components:
           type: integer
           minimum: 0
           description: The size of the state database's write-ahead log while a long read transaction blocks its checkpoints; otherwise 0
+          format: int64
         delays_ms:
           type: object
           properties:
             disk:
               type: integer
               minimum: 0
+              format: int64
             network:
               type: integer
               minimum: 0
+              format: int64
             process:
               type: integer
               minimum: 0
+              format: int64
           required:
             - disk
             - network
@@ -4036,9 +4224,11 @@ components:
             delay_ms:
               type: integer
               minimum: 0
+              format: int64
             fastest_ms:
               type: integer
               minimum: 0
+              format: int64
           required:
             - cause
             - delay_ms
@@ -4051,6 +4241,7 @@ components:
               - integer
               - "null"
             minimum: 0
+            format: int64
           description: The node's round-trip time to each of the other voters that respond
         timeouts_ms:
           type: object
@@ -4058,9 +4249,11 @@ components:
             election_timeout:
               type: integer
               minimum: 0
+              format: int64
             propose_timeout:
               type: integer
               minimum: 0
+              format: int64
           required:
             - election_timeout
             - propose_timeout
@@ -4089,17 +4282,12 @@ components:
           items:
             type: integer
             minimum: 0
+            format: int64
           description: "On the leader: the members that are waiting for a snapshot"
         write_obstacles:
           type: object
           additionalProperties:
-            type: string
-            enum:
-              - unreachable
-              - brokenDisk
-              - fullDisk
-              - snapshot
-              - behind
+            $ref: "#/components/schemas/WriteObstacle"
           description: "On the leader: the voters that do not count toward a quorum for writes, each with the reason"
         passed_over:
           type: object
@@ -4113,6 +4301,7 @@ components:
           type: integer
           minimum: 0
           description: The preference for this node as the leader. Higher numbers are preferred
+          format: int64
         clock_skew_ms:
           type:
             - number
@@ -4135,18 +4324,22 @@ components:
               type: integer
               minimum: 0
               description: The CPU use of the node's process in the last 10 s. One core is 100
+              format: int64
             reads_per_second:
               type: integer
               minimum: 0
               description: The metadata requests that the node has completed in the last 10 s
+              format: int64
             waiters:
               type: integer
               minimum: 0
               description: The open long polls and streams
+              format: int64
             max_waiters:
               type: integer
               minimum: 0
               description: The limit for open long polls and streams
+              format: int64
           required:
             - cpu_percent
             - reads_per_second
@@ -4157,6 +4350,7 @@ components:
           type: integer
           minimum: 0
           description: Log lines that the node has dropped since its start
+          format: int64
         config_invalid:
           type: boolean
           description: Whether metad --check would reject the node's current configuration files
@@ -4186,6 +4380,7 @@ components:
               id:
                 type: integer
                 minimum: 0
+                format: int64
               host:
                 type: string
             required:
@@ -4209,12 +4404,14 @@ components:
                   - "null"
                 minimum: 0
                 description: How long the learner has been disconnected from this node
+                format: int64
               remove_after_ms:
                 type:
                   - integer
                   - "null"
                 minimum: 0
                 description: "How long the learner may be disconnected before the leader removes it. Null: it is never removed"
+                format: int64
             required:
               - invitation
               - admits
@@ -4229,6 +4426,7 @@ components:
               id:
                 type: integer
                 minimum: 0
+                format: int64
               name:
                 type: string
                 description: HOSTNAME@ADDRESS
@@ -4278,6 +4476,7 @@ components:
             version:
               type: integer
               minimum: 0
+              format: int64
             checksum:
               type: string
               pattern: ^[\da-f]{64}$
@@ -4286,6 +4485,7 @@ components:
               type: integer
               minimum: 0
               description: The size of the stored backup file
+              format: int64
             encrypted:
               type: boolean
             every_seconds:
@@ -4300,6 +4500,7 @@ components:
             age_ms:
               type: integer
               minimum: 0
+              format: int64
             overdue:
               type: boolean
               description: Whether the backup is older than twice every_seconds, or was taken before this cluster was restored
@@ -4334,6 +4535,7 @@ components:
               version:
                 type: integer
                 minimum: 0
+                format: int64
               checksum:
                 type: string
                 pattern: ^[\da-f]{64}$
@@ -4342,6 +4544,7 @@ components:
                 type: integer
                 minimum: 0
                 description: The size of the stored backup file
+                format: int64
               encrypted:
                 type: boolean
               every_seconds:
@@ -4356,6 +4559,7 @@ components:
               age_ms:
                 type: integer
                 minimum: 0
+                format: int64
               overdue:
                 type: boolean
                 description: Whether the backup is older than twice every_seconds, or was taken before this cluster was restored
@@ -4389,6 +4593,7 @@ components:
               type: integer
               minimum: 0
               description: The Raft log index at which the data of the nodes was compared
+              format: int64
             time:
               type: string
               format: date-time
@@ -4399,6 +4604,7 @@ components:
                 - "null"
               minimum: 1
               description: The voter whose data an operator has declared to be the correct copy
+              format: int64
             result:
               type: string
               enum:
@@ -4433,6 +4639,7 @@ components:
                       - "null"
                     minimum: 1
                     description: The node from which this node installed a snapshot that no quorum had verified. Because the data is a copy, a matching hash does not confirm the sender's data, but a different hash still counts as a disagreement
+                    format: int64
                 required:
                   - verdict
                   - hash
@@ -4457,6 +4664,7 @@ components:
           items:
             type: integer
             minimum: 0
+            format: int64
           description: The other members that have requested a repair of their damaged data
         last_repair:
           type:
@@ -4488,6 +4696,7 @@ components:
             - "null"
           minimum: 0
           description: The id of the node from which this node installed a snapshot that is still unverified. Null once a consistency check has verified the data
+          format: int64
         running_state:
           type: object
           properties:
@@ -4504,11 +4713,13 @@ components:
                 term:
                   type: integer
                   minimum: 0
+                  format: int64
                 node_id:
                   type:
                     - integer
                     - "null"
                   minimum: 0
+                  format: int64
               required:
                 - term
                 - node_id
@@ -4528,15 +4739,18 @@ components:
                 term:
                   type: integer
                   minimum: 0
+                  format: int64
                 node_id:
                   type: integer
                   minimum: 0
+                  format: int64
               required:
                 - term
                 - node_id
             index:
               type: integer
               minimum: 0
+              format: int64
           required:
             - leader_id
             - index
@@ -4552,15 +4766,18 @@ components:
                 term:
                   type: integer
                   minimum: 0
+                  format: int64
                 node_id:
                   type: integer
                   minimum: 0
+                  format: int64
               required:
                 - term
                 - node_id
             index:
               type: integer
               minimum: 0
+              format: int64
           required:
             - leader_id
             - index
@@ -4569,6 +4786,7 @@ components:
           type:
             - integer
             - "null"
+          format: int64
         last_quorum_acked:
           type:
             - integer
@@ -4688,12 +4906,15 @@ components:
           type:
             - integer
             - "null"
+          format: int64
         used:
           type: integer
+          format: int64
         removeAfterSeconds:
           type:
             - integer
             - "null"
+          format: int64
         reports:
           type: boolean
         tokens:
@@ -4702,6 +4923,7 @@ components:
           type: array
           items:
             type: integer
+            format: int64
       required:
         - id
         - state
@@ -4753,6 +4975,7 @@ paths:
             type: integer
             minimum: 0
             maximum: 9007199254740991
+            format: int64
           required: false
           name: version
           in: query
@@ -4797,6 +5020,7 @@ paths:
             type: integer
             minimum: 0
             maximum: 9007199254740991
+            format: int64
           required: false
           name: min_version
           in: query
@@ -4951,11 +5175,7 @@ paths:
         content:
           application/json:
             schema:
-              anyOf:
-                - type: object
-                  additionalProperties: {}
-                - type: array
-                  items: {}
+              description: An object or a list
       responses:
         "200":
           description: The write was committed, and has been applied on this node
@@ -5100,11 +5320,7 @@ paths:
         content:
           application/json:
             schema:
-              anyOf:
-                - type: object
-                  additionalProperties: {}
-                - type: array
-                  items: {}
+              description: An object or a list
       responses:
         "200":
           description: The write was committed, and has been applied on this node
@@ -5370,6 +5586,7 @@ paths:
             type: integer
             minimum: 0
             maximum: 9007199254740991
+            format: int64
           required: false
           name: version
           in: query
@@ -5414,6 +5631,7 @@ paths:
             type: integer
             minimum: 0
             maximum: 9007199254740991
+            format: int64
           required: false
           name: min_version
           in: query
@@ -5990,6 +6208,7 @@ paths:
             type: integer
             minimum: 0
             maximum: 9007199254740991
+            format: int64
           required: false
           name: version
           in: query
@@ -6034,6 +6253,7 @@ paths:
             type: integer
             minimum: 0
             maximum: 9007199254740991
+            format: int64
           required: false
           name: min_version
           in: query
@@ -6637,6 +6857,7 @@ paths:
             type: integer
             minimum: 0
             maximum: 9007199254740991
+            format: int64
           required: false
           name: version
           in: query
@@ -6681,6 +6902,7 @@ paths:
             type: integer
             minimum: 0
             maximum: 9007199254740991
+            format: int64
           required: false
           name: min_version
           in: query
@@ -7315,6 +7537,7 @@ paths:
             type: integer
             minimum: 0
             maximum: 9007199254740991
+            format: int64
           required: false
           name: min_version
           in: query
@@ -8054,6 +8277,7 @@ paths:
             type: integer
             minimum: 0
             maximum: 9007199254740991
+            format: int64
           required: false
           name: min_version
           in: query
@@ -8181,6 +8405,7 @@ paths:
             type: integer
             minimum: 0
             maximum: 9007199254740991
+            format: int64
           required: false
           name: min_version
           in: query
@@ -8308,6 +8533,7 @@ paths:
             type: integer
             minimum: 0
             maximum: 9007199254740991
+            format: int64
           required: false
           name: min_version
           in: query
@@ -8433,6 +8659,7 @@ paths:
             type: integer
             minimum: 0
             maximum: 9007199254740991
+            format: int64
           required: false
           name: min_version
           in: query
@@ -8566,6 +8793,7 @@ paths:
             type: integer
             minimum: 0
             maximum: 9007199254740991
+            format: int64
           required: false
           name: min_version
           in: query
@@ -8699,6 +8927,7 @@ paths:
             type: integer
             minimum: 0
             maximum: 9007199254740991
+            format: int64
           required: false
           name: min_version
           in: query
@@ -8819,6 +9048,7 @@ paths:
             type: integer
             minimum: 0
             maximum: 9007199254740991
+            format: int64
           required: false
           name: min_version
           in: query
@@ -8933,6 +9163,7 @@ paths:
             type: integer
             minimum: 0
             maximum: 9007199254740991
+            format: int64
           required: false
           name: min_version
           in: query
@@ -9358,6 +9589,7 @@ paths:
             type: integer
             minimum: 0
             maximum: 9007199254740991
+            format: int64
           required: false
           name: min_version
           in: query
@@ -9481,6 +9713,7 @@ paths:
             type: integer
             minimum: 0
             maximum: 9007199254740991
+            format: int64
           required: false
           name: min_version
           in: query
@@ -9607,6 +9840,7 @@ paths:
             type: integer
             minimum: 0
             maximum: 9007199254740991
+            format: int64
           required: false
           name: min_version
           in: query
@@ -9726,6 +9960,7 @@ paths:
             type: integer
             minimum: 0
             maximum: 9007199254740991
+            format: int64
           required: false
           name: min_version
           in: query
@@ -10569,6 +10804,7 @@ paths:
             type: integer
             minimum: 0
             maximum: 9007199254740991
+            format: int64
           required: false
           name: min_version
           in: query
@@ -10747,6 +10983,7 @@ paths:
             type: integer
             minimum: 0
             maximum: 9007199254740991
+            format: int64
           required: false
           name: min_version
           in: query
@@ -10876,6 +11113,7 @@ paths:
             type: integer
             minimum: 0
             maximum: 9007199254740991
+            format: int64
           required: false
           name: min_version
           in: query
@@ -11462,6 +11700,7 @@ paths:
             type: integer
             minimum: 0
             maximum: 9007199254740991
+            format: int64
           required: false
           name: min_version
           in: query
@@ -11585,6 +11824,7 @@ paths:
             type: integer
             minimum: 0
             maximum: 9007199254740991
+            format: int64
           required: false
           name: min_version
           in: query
@@ -12029,6 +12269,7 @@ paths:
                   enrolled:
                     type: integer
                     description: How many enrolled hosts were checked
+                    format: int64
                   doubtful:
                     type: array
                     items:
@@ -12073,6 +12314,7 @@ paths:
                   enrolled:
                     type: integer
                     description: How many enrolled hosts were checked
+                    format: int64
                   doubtful:
                     type: array
                     items:
@@ -12293,6 +12535,7 @@ paths:
             type: integer
             minimum: 0
             maximum: 9007199254740991
+            format: int64
           required: false
           name: min_version
           in: query
@@ -12408,6 +12651,7 @@ paths:
             type: integer
             minimum: 0
             maximum: 9007199254740991
+            format: int64
           required: false
           name: min_version
           in: query
@@ -12516,6 +12760,7 @@ paths:
             type: integer
             minimum: 0
             maximum: 9007199254740991
+            format: int64
           required: false
           name: min_version
           in: query
@@ -12718,6 +12963,7 @@ paths:
             type: integer
             minimum: 0
             maximum: 9007199254740991
+            format: int64
           required: false
           name: min_version
           in: query
@@ -12838,6 +13084,7 @@ paths:
             type: integer
             minimum: 0
             maximum: 9007199254740991
+            format: int64
           required: false
           name: min_version
           in: query
@@ -12952,6 +13199,7 @@ paths:
             type: integer
             minimum: 0
             maximum: 9007199254740991
+            format: int64
           required: false
           name: min_version
           in: query
@@ -13519,6 +13767,7 @@ paths:
             type: integer
             minimum: 0
             maximum: 9007199254740991
+            format: int64
           required: false
           name: min_version
           in: query
@@ -13668,6 +13917,7 @@ paths:
             type: integer
             minimum: 0
             maximum: 9007199254740991
+            format: int64
           required: false
           name: min_version
           in: query
@@ -13880,6 +14130,7 @@ paths:
                   token:
                     type: integer
                     description: The fencing token, which is higher for each acquisition
+                    format: int64
                   holder:
                     type: string
                   ttl:
@@ -13906,6 +14157,7 @@ paths:
                   token:
                     type: integer
                     description: The fencing token, which is higher for each acquisition
+                    format: int64
                   holder:
                     type: string
                   ttl:
@@ -13976,6 +14228,7 @@ paths:
             type: integer
             minimum: 1
             maximum: 9007199254740991
+            format: int64
           required: true
           name: token
           in: query
@@ -14109,6 +14362,7 @@ paths:
             type: integer
             minimum: 1
             maximum: 9007199254740991
+            format: int64
           required: true
           name: token
           in: query
@@ -14220,6 +14474,7 @@ paths:
             type: integer
             minimum: 0
             maximum: 9007199254740991
+            format: int64
           required: false
           name: min_version
           in: query
@@ -14348,6 +14603,7 @@ paths:
             type: integer
             minimum: 0
             maximum: 9007199254740991
+            format: int64
           required: false
           name: min_version
           in: query
@@ -14470,6 +14726,7 @@ paths:
             type: integer
             minimum: 0
             maximum: 9007199254740991
+            format: int64
           required: false
           name: min_version
           in: query
@@ -14591,6 +14848,7 @@ paths:
             type: integer
             minimum: 0
             maximum: 9007199254740991
+            format: int64
           required: false
           name: min_version
           in: query
@@ -14717,6 +14975,7 @@ paths:
             type: integer
             minimum: 0
             maximum: 9007199254740991
+            format: int64
           required: false
           name: min_version
           in: query
@@ -14855,6 +15114,7 @@ paths:
             type: integer
             minimum: 0
             maximum: 9007199254740991
+            format: int64
           required: false
           name: min_version
           in: query
@@ -15032,6 +15292,7 @@ paths:
             type: integer
             minimum: 0
             maximum: 9007199254740991
+            format: int64
           required: true
           name: version
           in: path
@@ -15107,6 +15368,7 @@ paths:
             type: integer
             minimum: 0
             maximum: 9007199254740991
+            format: int64
           required: false
           name: min_version
           in: query
@@ -15278,6 +15540,7 @@ paths:
             type: integer
             minimum: 0
             maximum: 9007199254740991
+            format: int64
           required: false
           name: min_version
           in: query
@@ -15291,6 +15554,7 @@ paths:
             type: integer
             minimum: 0
             maximum: 9007199254740991
+            format: int64
           required: true
           name: version
           in: query
@@ -15462,6 +15726,7 @@ paths:
             type: integer
             minimum: 0
             maximum: 9007199254740991
+            format: int64
           required: false
           name: min_version
           in: query
@@ -15475,6 +15740,7 @@ paths:
             type: integer
             minimum: 0
             maximum: 9007199254740991
+            format: int64
           required: true
           name: version
           in: query
@@ -15600,6 +15866,7 @@ paths:
             type: integer
             minimum: 0
             maximum: 9007199254740991
+            format: int64
           required: false
           name: min_version
           in: query
@@ -15613,6 +15880,7 @@ paths:
             type: integer
             minimum: 0
             maximum: 9007199254740991
+            format: int64
           required: false
           name: before
           in: query
@@ -15671,6 +15939,7 @@ paths:
                 properties:
                   from:
                     type: integer
+                    format: int64
                   changes:
                     type: array
                     items:
@@ -15679,6 +15948,7 @@ paths:
                     type:
                       - integer
                       - "null"
+                    format: int64
                 required:
                   - from
                   - changes
@@ -15689,6 +15959,7 @@ paths:
                 properties:
                   from:
                     type: integer
+                    format: int64
                   changes:
                     type: array
                     items:
@@ -15697,6 +15968,7 @@ paths:
                     type:
                       - integer
                       - "null"
+                    format: int64
                 required:
                   - from
                   - changes
@@ -15800,6 +16072,7 @@ paths:
             type: integer
             minimum: 0
             maximum: 9007199254740991
+            format: int64
           required: false
           name: min_version
           in: query
@@ -15813,6 +16086,7 @@ paths:
             type: integer
             minimum: 0
             maximum: 9007199254740991
+            format: int64
           required: false
           name: before
           in: query
@@ -15871,6 +16145,7 @@ paths:
                 properties:
                   from:
                     type: integer
+                    format: int64
                   changes:
                     type: array
                     items:
@@ -15879,6 +16154,7 @@ paths:
                     type:
                       - integer
                       - "null"
+                    format: int64
                 required:
                   - from
                   - changes
@@ -15889,6 +16165,7 @@ paths:
                 properties:
                   from:
                     type: integer
+                    format: int64
                   changes:
                     type: array
                     items:
@@ -15897,6 +16174,7 @@ paths:
                     type:
                       - integer
                       - "null"
+                    format: int64
                 required:
                   - from
                   - changes
@@ -15994,6 +16272,7 @@ paths:
             type: integer
             minimum: 0
             maximum: 9007199254740991
+            format: int64
           required: false
           name: min_version
           in: query
@@ -16007,6 +16286,7 @@ paths:
             type: integer
             minimum: 0
             maximum: 9007199254740991
+            format: int64
           required: true
           name: from
           in: query
@@ -16014,6 +16294,7 @@ paths:
             type: integer
             minimum: 0
             maximum: 9007199254740991
+            format: int64
           required: false
           name: to
           in: query
@@ -16057,8 +16338,10 @@ paths:
                 properties:
                   from:
                     type: integer
+                    format: int64
                   to:
                     type: integer
+                    format: int64
                   changes:
                     type: array
                     items:
@@ -16086,8 +16369,10 @@ paths:
                 properties:
                   from:
                     type: integer
+                    format: int64
                   to:
                     type: integer
+                    format: int64
                   changes:
                     type: array
                     items:
@@ -16201,6 +16486,7 @@ paths:
                 version:
                   type: integer
                   exclusiveMinimum: 0
+                  format: int64
                 overwrite:
                   type: boolean
                   default: false
@@ -16364,6 +16650,7 @@ paths:
                 version:
                   type: integer
                   exclusiveMinimum: 0
+                  format: int64
                 overwrite:
                   type: boolean
                   default: false
@@ -16515,6 +16802,7 @@ paths:
             type: integer
             minimum: 0
             maximum: 9007199254740991
+            format: int64
           required: false
           name: min_version
           in: query
@@ -16529,6 +16817,7 @@ paths:
             minimum: 0
             maximum: 9007199254740991
             description: "List the versions after this one. Default: the current version"
+            format: int64
           required: false
           description: "List the versions after this one. Default: the current version"
           name: from
@@ -16581,6 +16870,7 @@ paths:
                       properties:
                         version:
                           type: integer
+                          format: int64
                         time:
                           type: string
                           format: date-time
@@ -16592,6 +16882,9 @@ paths:
                           type: array
                           items:
                             $ref: "#/components/schemas/Change"
+                        trimmed:
+                          type: boolean
+                          description: Whether `changed` is null because the version is older than the history
                         records:
                           type: array
                           items:
@@ -16642,6 +16935,7 @@ paths:
                   next:
                     type: integer
                     description: The value of "from" for the next request. It also advances past versions without matching changes
+                    format: int64
                 required:
                   - changes
                   - next
@@ -16656,6 +16950,7 @@ paths:
                       properties:
                         version:
                           type: integer
+                          format: int64
                         time:
                           type: string
                           format: date-time
@@ -16667,6 +16962,9 @@ paths:
                           type: array
                           items:
                             $ref: "#/components/schemas/Change"
+                        trimmed:
+                          type: boolean
+                          description: Whether `changed` is null because the version is older than the history
                         records:
                           type: array
                           items:
@@ -16717,6 +17015,7 @@ paths:
                   next:
                     type: integer
                     description: The value of "from" for the next request. It also advances past versions without matching changes
+                    format: int64
                 required:
                   - changes
                   - next
@@ -17012,6 +17311,7 @@ paths:
             type: integer
             minimum: 0
             maximum: 9007199254740991
+            format: int64
           required: false
           name: min_version
           in: query
@@ -17149,6 +17449,7 @@ paths:
             type: integer
             minimum: 0
             maximum: 9007199254740991
+            format: int64
           required: false
           name: min_version
           in: query
@@ -18467,6 +18768,7 @@ paths:
             type: integer
             minimum: 0
             maximum: 9007199254740991
+            format: int64
           required: false
           name: min_version
           in: query
@@ -18734,6 +19036,7 @@ paths:
                     description: The gateways to which no part of the change was applied
                   revision:
                     type: integer
+                    format: int64
                   cluster:
                     type: string
                     description: The id of the cluster. A restore changes it
@@ -18772,6 +19075,7 @@ paths:
                     description: The gateways to which no part of the change was applied
                   revision:
                     type: integer
+                    format: int64
                   cluster:
                     type: string
                     description: The id of the cluster. A restore changes it
@@ -19223,6 +19527,7 @@ paths:
                             - integer
                             - "null"
                           description: Milliseconds since the gateway last contacted any node
+                          format: int64
                         addresses:
                           type: array
                           items:
@@ -19255,10 +19560,13 @@ paths:
                           properties:
                             served:
                               type: integer
+                              format: int64
                             unserved:
                               type: integer
+                              format: int64
                             ignored:
                               type: integer
+                              format: int64
                           required:
                             - served
                             - unserved
@@ -19275,9 +19583,11 @@ paths:
                             revision:
                               type: integer
                               description: The latest revision that changed the gateway's assignment
+                              format: int64
                             applied:
                               type: integer
                               description: The revision of the assignments that the gateway has confirmed as applied, or 0 if it has confirmed none
+                              format: int64
                             prefer:
                               type: array
                               items:
@@ -19307,6 +19617,7 @@ paths:
                       properties:
                         node:
                           type: integer
+                          format: int64
                         reason:
                           type: string
                         awaySince:
@@ -19326,13 +19637,16 @@ paths:
                         hosts:
                           type: integer
                           description: The number of enrolled hosts in the network
+                          format: int64
                         limit:
                           type: integer
+                          format: int64
                         nearLimit:
                           type: boolean
                         refused:
                           type: integer
                           description: The number of running VMs that cannot be enrolled
+                          format: int64
                         examples:
                           type: array
                           items:
@@ -19359,6 +19673,7 @@ paths:
                   revision:
                     type: integer
                     description: The newest revision of assignments that this node knows
+                    format: int64
                   cluster:
                     type: string
                     description: The id of the cluster to which `revision` belongs
@@ -19422,6 +19737,7 @@ paths:
                             - integer
                             - "null"
                           description: Milliseconds since the gateway last contacted any node
+                          format: int64
                         addresses:
                           type: array
                           items:
@@ -19454,10 +19770,13 @@ paths:
                           properties:
                             served:
                               type: integer
+                              format: int64
                             unserved:
                               type: integer
+                              format: int64
                             ignored:
                               type: integer
+                              format: int64
                           required:
                             - served
                             - unserved
@@ -19474,9 +19793,11 @@ paths:
                             revision:
                               type: integer
                               description: The latest revision that changed the gateway's assignment
+                              format: int64
                             applied:
                               type: integer
                               description: The revision of the assignments that the gateway has confirmed as applied, or 0 if it has confirmed none
+                              format: int64
                             prefer:
                               type: array
                               items:
@@ -19506,6 +19827,7 @@ paths:
                       properties:
                         node:
                           type: integer
+                          format: int64
                         reason:
                           type: string
                         awaySince:
@@ -19525,13 +19847,16 @@ paths:
                         hosts:
                           type: integer
                           description: The number of enrolled hosts in the network
+                          format: int64
                         limit:
                           type: integer
+                          format: int64
                         nearLimit:
                           type: boolean
                         refused:
                           type: integer
                           description: The number of running VMs that cannot be enrolled
+                          format: int64
                         examples:
                           type: array
                           items:
@@ -19558,6 +19883,7 @@ paths:
                   revision:
                     type: integer
                     description: The newest revision of assignments that this node knows
+                    format: int64
                   cluster:
                     type: string
                     description: The id of the cluster to which `revision` belongs
@@ -19690,6 +20016,7 @@ paths:
                       - integer
                       - "null"
                     description: Milliseconds since the gateway last contacted any node
+                    format: int64
                   addresses:
                     type: array
                     items:
@@ -19722,10 +20049,13 @@ paths:
                     properties:
                       served:
                         type: integer
+                        format: int64
                       unserved:
                         type: integer
+                        format: int64
                       ignored:
                         type: integer
+                        format: int64
                     required:
                       - served
                       - unserved
@@ -19742,9 +20072,11 @@ paths:
                       revision:
                         type: integer
                         description: The latest revision that changed the gateway's assignment
+                        format: int64
                       applied:
                         type: integer
                         description: The revision of the assignments that the gateway has confirmed as applied, or 0 if it has confirmed none
+                        format: int64
                       prefer:
                         type: array
                         items:
@@ -19888,6 +20220,7 @@ paths:
                       - integer
                       - "null"
                     description: Milliseconds since the gateway last contacted any node
+                    format: int64
                   addresses:
                     type: array
                     items:
@@ -19920,10 +20253,13 @@ paths:
                     properties:
                       served:
                         type: integer
+                        format: int64
                       unserved:
                         type: integer
+                        format: int64
                       ignored:
                         type: integer
+                        format: int64
                     required:
                       - served
                       - unserved
@@ -19940,9 +20276,11 @@ paths:
                       revision:
                         type: integer
                         description: The latest revision that changed the gateway's assignment
+                        format: int64
                       applied:
                         type: integer
                         description: The revision of the assignments that the gateway has confirmed as applied, or 0 if it has confirmed none
+                        format: int64
                       prefer:
                         type: array
                         items:
@@ -20242,6 +20580,7 @@ paths:
             type: integer
             minimum: 0
             maximum: 9007199254740991
+            format: int64
           required: false
           name: min_version
           in: query
@@ -20672,6 +21011,7 @@ paths:
             type: integer
             minimum: 0
             maximum: 9007199254740991
+            format: int64
           required: false
           name: min_version
           in: query
@@ -21330,6 +21670,7 @@ paths:
             type: integer
             minimum: 0
             maximum: 9007199254740991
+            format: int64
           required: false
           name: min_version
           in: query
@@ -21436,6 +21777,7 @@ paths:
             type: integer
             minimum: 0
             maximum: 9007199254740991
+            format: int64
           required: false
           name: min_version
           in: query
@@ -21852,15 +22194,18 @@ paths:
                             term:
                               type: integer
                               minimum: 0
+                              format: int64
                             node_id:
                               type: integer
                               minimum: 0
+                              format: int64
                           required:
                             - term
                             - node_id
                         index:
                           type: integer
                           minimum: 0
+                          format: int64
                       required:
                         - leader_id
                         - index
@@ -22003,6 +22348,7 @@ paths:
                   prefixItems:
                     - type: integer
                       minimum: 1
+                      format: int64
                     - type: string
                       description: HOST:PORT
                 - type: object
@@ -22010,6 +22356,7 @@ paths:
                     node_id:
                       type: integer
                       minimum: 1
+                      format: int64
                     addr:
                       type: string
                       description: HOST:PORT
@@ -22045,15 +22392,18 @@ paths:
                               term:
                                 type: integer
                                 minimum: 0
+                                format: int64
                               node_id:
                                 type: integer
                                 minimum: 0
+                                format: int64
                             required:
                               - term
                               - node_id
                           index:
                             type: integer
                             minimum: 0
+                            format: int64
                         required:
                           - leader_id
                           - index
@@ -22074,6 +22424,7 @@ paths:
                               items:
                                 type: integer
                                 minimum: 0
+                                format: int64
                             description: The ids of the voters. There are two lists during a membership change (joint consensus)
                           nodes:
                             type: object
@@ -22155,6 +22506,7 @@ paths:
             schema:
               type: integer
               minimum: 1
+              format: int64
       responses:
         "200":
           description: Done, with the new membership
@@ -22184,15 +22536,18 @@ paths:
                               term:
                                 type: integer
                                 minimum: 0
+                                format: int64
                               node_id:
                                 type: integer
                                 minimum: 0
+                                format: int64
                             required:
                               - term
                               - node_id
                           index:
                             type: integer
                             minimum: 0
+                            format: int64
                         required:
                           - leader_id
                           - index
@@ -22213,6 +22568,7 @@ paths:
                               items:
                                 type: integer
                                 minimum: 0
+                                format: int64
                             description: The ids of the voters. There are two lists during a membership change (joint consensus)
                           nodes:
                             type: object
@@ -22296,6 +22652,7 @@ paths:
               items:
                 type: integer
                 minimum: 1
+                format: int64
               minItems: 1
       responses:
         "200":
@@ -22326,15 +22683,18 @@ paths:
                               term:
                                 type: integer
                                 minimum: 0
+                                format: int64
                               node_id:
                                 type: integer
                                 minimum: 0
+                                format: int64
                             required:
                               - term
                               - node_id
                           index:
                             type: integer
                             minimum: 0
+                            format: int64
                         required:
                           - leader_id
                           - index
@@ -22355,6 +22715,7 @@ paths:
                               items:
                                 type: integer
                                 minimum: 0
+                                format: int64
                             description: The ids of the voters. There are two lists during a membership change (joint consensus)
                           nodes:
                             type: object
@@ -22436,6 +22797,7 @@ paths:
             schema:
               type: integer
               description: The id of the new leader. If the body is missing or null, the current leader chooses its successor
+              format: int64
       responses:
         "200":
           description: Done, with the new membership
@@ -22465,15 +22827,18 @@ paths:
                               term:
                                 type: integer
                                 minimum: 0
+                                format: int64
                               node_id:
                                 type: integer
                                 minimum: 0
+                                format: int64
                             required:
                               - term
                               - node_id
                           index:
                             type: integer
                             minimum: 0
+                            format: int64
                         required:
                           - leader_id
                           - index
@@ -22494,6 +22859,7 @@ paths:
                               items:
                                 type: integer
                                 minimum: 0
+                                format: int64
                             description: The ids of the voters. There are two lists during a membership change (joint consensus)
                           nodes:
                             type: object
@@ -22580,6 +22946,7 @@ paths:
                     prefixItems:
                       - type: integer
                         minimum: 1
+                        format: int64
                       - type: string
                         description: HOST:PORT
                   - type: object
@@ -22587,6 +22954,7 @@ paths:
                       node_id:
                         type: integer
                         minimum: 1
+                        format: int64
                       addr:
                         type: string
                         description: HOST:PORT
@@ -22667,6 +23035,7 @@ paths:
             items:
               type: integer
               minimum: 1
+              format: int64
           required: false
           name: without
           in: query
@@ -22684,6 +23053,7 @@ paths:
                   items:
                     type: integer
                     minimum: 1
+                    format: int64
               additionalProperties: false
       responses:
         "200":
@@ -22781,22 +23151,27 @@ paths:
                               term:
                                 type: integer
                                 minimum: 0
+                                format: int64
                               node_id:
                                 type: integer
                                 minimum: 0
+                                format: int64
                             required:
                               - term
                               - node_id
                           index:
                             type: integer
                             minimum: 0
+                            format: int64
                         required:
                           - leader_id
                           - index
                       version:
                         type: integer
+                        format: int64
                       bytes:
                         type: integer
+                        format: int64
                     required:
                       - log_id
                       - version
@@ -22871,8 +23246,10 @@ paths:
                     properties:
                       bytes_before:
                         type: integer
+                        format: int64
                       bytes:
                         type: integer
+                        format: int64
                     required:
                       - bytes_before
                       - bytes
@@ -23014,6 +23391,7 @@ paths:
                   type: integer
                   minimum: 1
                   description: The voter whose data is declared correct. Every node with different data replaces its own copy
+                  format: int64
               additionalProperties: false
       responses:
         "200":
@@ -23039,6 +23417,7 @@ paths:
                         type: integer
                         minimum: 0
                         description: The Raft log index at which the data of the nodes was compared
+                        format: int64
                       time:
                         type: string
                         format: date-time
@@ -23049,6 +23428,7 @@ paths:
                           - "null"
                         minimum: 1
                         description: The voter whose data an operator has declared to be the correct copy
+                        format: int64
                       result:
                         type: string
                         enum:
@@ -23083,6 +23463,7 @@ paths:
                                 - "null"
                               minimum: 1
                               description: The node from which this node installed a snapshot that no quorum had verified. Because the data is a copy, a matching hash does not confirm the sender's data, but a different hash still counts as a disagreement
+                              format: int64
                           required:
                             - verdict
                             - hash
@@ -23185,6 +23566,7 @@ paths:
                           version:
                             type: integer
                             minimum: 0
+                            format: int64
                           checksum:
                             type: string
                             pattern: ^[\da-f]{64}$
@@ -23193,6 +23575,7 @@ paths:
                             type: integer
                             minimum: 0
                             description: The size of the stored backup file
+                            format: int64
                           encrypted:
                             type: boolean
                           every_seconds:
@@ -23207,6 +23590,7 @@ paths:
                           age_ms:
                             type: integer
                             minimum: 0
+                            format: int64
                           overdue:
                             type: boolean
                             description: Whether the backup is older than twice every_seconds, or was taken before this cluster was restored
@@ -23241,6 +23625,7 @@ paths:
                             version:
                               type: integer
                               minimum: 0
+                              format: int64
                             checksum:
                               type: string
                               pattern: ^[\da-f]{64}$
@@ -23249,6 +23634,7 @@ paths:
                               type: integer
                               minimum: 0
                               description: The size of the stored backup file
+                              format: int64
                             encrypted:
                               type: boolean
                             every_seconds:
@@ -23263,6 +23649,7 @@ paths:
                             age_ms:
                               type: integer
                               minimum: 0
+                              format: int64
                             overdue:
                               type: boolean
                               description: Whether the backup is older than twice every_seconds, or was taken before this cluster was restored
@@ -23376,6 +23763,7 @@ paths:
                 version:
                   type: integer
                   minimum: 0
+                  format: int64
                 checksum:
                   type: string
                   pattern: ^[\da-f]{64}$
@@ -23384,6 +23772,7 @@ paths:
                   type: integer
                   minimum: 0
                   description: The size of the stored backup file
+                  format: int64
                 encrypted:
                   type: boolean
                 every_seconds:
@@ -23783,12 +24172,15 @@ paths:
                         type:
                           - integer
                           - "null"
+                        format: int64
                       used:
                         type: integer
+                        format: int64
                       removeAfterSeconds:
                         type:
                           - integer
                           - "null"
+                        format: int64
                       reports:
                         type: boolean
                       tokens:
@@ -23797,6 +24189,7 @@ paths:
                         type: array
                         items:
                           type: integer
+                          format: int64
                       invitation:
                         type: string
                       addresses:
@@ -24006,6 +24399,7 @@ paths:
                     properties:
                       id:
                         type: integer
+                        format: int64
                       process:
                         type: object
                         additionalProperties: {}

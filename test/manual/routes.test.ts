@@ -39,8 +39,31 @@ test.for(['manage', 'cluster'] as const)(
   },
 );
 
+// OpenAPI Generator refuses a file with more than 50 aliases.
+test('docs/openapi/metadata.yaml is its source without aliases', async () => {
+  const note =
+    '# Generated from test/manual/metadata-port.yaml by test/manual/routes.test.ts. `vitest -u` updates it.';
+  const description = parse(read('test/manual/metadata-port.yaml'), { merge: true, maxAliasCount: -1 });
+  delete description.components['x-shared'];
+  const text = stringify(description, { lineWidth: 0, compat: 'yaml-1.1', aliasDuplicateObjects: false });
+  await expect(`${note}\n${text}`).toMatchFileSnapshot(join(ROOT, 'docs/openapi/metadata.yaml'));
+});
+
+test.for(['metadata', 'manage', 'cluster'])(
+  'each integer in docs/openapi/%s.yaml has 64 bits, or is small',
+  (port) => {
+    const narrow: unknown[] = [];
+    JSON.stringify(parse(read(`docs/openapi/${port}.yaml`)), (_, schema) => {
+      const largest = schema?.maximum ?? schema?.const ?? schema?.enum?.[0];
+      if ([schema?.type].flat().includes('integer') && schema.format !== 'int64' && !(largest < 2 ** 31))
+        narrow.push(schema);
+      return schema;
+    });
+    expect(narrow).toEqual([]);
+  },
+);
+
 test.for(['metadata', 'manage', 'cluster'])('docs/openapi/%s.yaml means the same in YAML 1.1', (port) => {
   const text = read(`docs/openapi/${port}.yaml`);
-  const options = { merge: true, maxAliasCount: -1 };
-  expect(parse(text, { ...options, version: '1.1' })).toEqual(parse(text, options));
+  expect(parse(text, { version: '1.1' })).toEqual(parse(text));
 });

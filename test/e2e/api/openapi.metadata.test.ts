@@ -12,10 +12,7 @@ import { LINUX_ONLY } from '../../runner/skips.ts';
 // The metadata port declares no routes, so its OpenAPI description is written by hand. These tests compare it with a
 // node. They run in order: the first ones need features that are still off, and the last ones have no quorum.
 
-const description: Description = parse(read('docs/openapi/metadata.yaml'), {
-  merge: true,
-  maxAliasCount: -1,
-});
+const description: Description = parse(read('docs/openapi/metadata.yaml'));
 
 /** By names such as `GET /self/{path}`. */
 const OPERATIONS = new Map<string, Operation>(

@@ -42,7 +42,7 @@ test('POST /read ignores an unknown parameter, like other reads', async () => {
 
 // These routes ignore unknown parameters, because a guest's software chooses its own URLs and does not retry a 400.
 test('the metadata port takes only requests for tokens, and the reports of a guest about itself', () => {
-  expect(writesIn(parse(read('docs/openapi/metadata.yaml'), { merge: true, maxAliasCount: -1 }))).toEqual([
+  expect(writesIn(parse(read('docs/openapi/metadata.yaml')))).toEqual([
     'PUT /latest/api/token',
     'POST /identity/token',
     'POST /phone-home',

@@ -198,7 +198,7 @@ const TYPED = {
     .describe(
       "The progress of the current rewrite of the node's database files, or why the last rewrite failed",
     ),
-  disk_free_bytes: z.number(),
+  disk_free_bytes: COUNT,
   disk_short: z.boolean().describe('Whether the disk has too little free space for more writes'),
   writable_bytes: byId(z.number()).describe("How many bytes of writes fit on each member's disk"),
   state_bytes: COUNT.describe('The size of the replicated state'),
@@ -250,7 +250,8 @@ const TYPED = {
       'The settings by which the node identifies guests. `neutron_secret` tells only whether it is set, and `serve_stale` whether the file `serve-stale` exists',
     ),
   snapshots_to: z.array(COUNT).describe('On the leader: the members that are waiting for a snapshot'),
-  write_obstacles: byId(z.enum(WRITE_OBSTACLES)).describe(
+  // Without a name, the two kinds of values would become the same Java type in a generated client.
+  write_obstacles: byId(z.enum(WRITE_OBSTACLES).meta({ id: 'WriteObstacle' })).describe(
     'On the leader: the voters that do not count toward a quorum for writes, each with the reason',
   ),
   passed_over: byId(z.enum(['cutsOff', 'unstable'])).describe(

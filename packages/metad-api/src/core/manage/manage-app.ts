@@ -20,7 +20,8 @@ import { treeRoutes } from './routes/tree-routes.ts';
 
 /** The schemas of the data tree. Its root takes only objects and arrays. Every path below also takes single values. */
 const DATA_SCHEMAS = {
-  root: z.union([z.record(z.string(), z.unknown()), z.array(z.unknown())]),
+  // OpenAPI Generator produces invalid Go for a union of these two types.
+  root: z.unknown().describe('An object or a list'),
   below: z.unknown(),
 };
 

@@ -33,9 +33,19 @@ export function openApiRoute(app: PortApp, port: PortOptions): void {
     responses: { 200: response('OpenAPI 3.1', { 'application/json': z.looseObject({}) }) },
   });
   addRoute(app, route, (c) => {
-    text ??= JSON.stringify(documentOf(app, port));
+    text ??= JSON.stringify(documentOf(app, port), withIntegerFormat);
     return respond(c, answerOf({ form: { format: 'json', pretty: false }, body: text, version: null }));
   });
+}
+
+/**
+ * Client generators use 32 bits for an integer without a format, but versions, tokens, times and sizes need more. So
+ * every integer gets 64 bits, unless its schema has a low maximum or lists its values.
+ */
+function withIntegerFormat(_key: string, value: unknown): unknown {
+  const schema = Object(value);
+  const isLarge = [schema.type].flat().includes('integer') && !(schema.maximum < 2 ** 31) && !schema.enum;
+  return isLarge ? { ...schema, format: 'int64' } : value;
 }
 
 function documentOf(app: PortApp, port: PortOptions): object {
