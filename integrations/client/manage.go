@@ -15,6 +15,7 @@ import (
 	"regexp"
 	"slices"
 	"strconv"
+	"strings"
 	"sync/atomic"
 	"time"
 )
@@ -140,6 +141,10 @@ func (m *Manage) Query(ctx context.Context, path string, query url.Values) (Answ
 func (m *Manage) Write(ctx context.Context, write Write) (Answer, error) {
 	if dotName.MatchString(write.Path) {
 		return Answer{}, fmt.Errorf(`the path %q has "." or ".." as a name; specify the path directly`, write.Path)
+	}
+	// A node would refuse the path, but building the URL removes the empty name.
+	if strings.Contains(write.Path, "//") {
+		return Answer{}, fmt.Errorf(`the path %q has "//", as if a variable were empty; add the missing name, or remove one slash`, write.Path)
 	}
 	r := request{method: write.Method, path: write.Path, query: write.Query, header: m.header.Clone()}
 	r.header.Set("Idempotency-Key", rand.Text())

@@ -253,6 +253,13 @@ func TestAStringThatIsNotUTF8IsRefused(t *testing.T) {
 	}
 }
 
+func TestAWriteWithAnEmptyNameIsNotSent(t *testing.T) {
+	_, err := new(Manage).Write(t.Context(), Write{Method: http.MethodDelete, Path: "/v1/data/a//b"})
+	if err == nil || !strings.Contains(err.Error(), "missing name") {
+		t.Error(err)
+	}
+}
+
 func TestAWriteWithADotNameIsNotSent(t *testing.T) {
 	for _, path := range []string{"/v1/data/a/..", "/v1/data/a/../b", "/v1/data/a/."} {
 		_, err := new(Manage).Write(t.Context(), Write{Method: http.MethodDelete, Path: path})

@@ -73,6 +73,8 @@ func normalizeRules(value any, _ object) (any, error) {
 			return nil, fmt.Errorf(`expected a path that starts with "/", not %q`, written)
 		case strings.Contains(written+"/", "/../") || strings.Contains(written+"/", "/./"):
 			return nil, fmt.Errorf(`expected a path without "." or ".." as a name, not %q`, written)
+		case strings.Contains(written, "//") || (written != clean && (mode == "allow" || allowsAnyName(asObject(value), written))):
+			return nil, fmt.Errorf(`the path %q has an empty name, as if a variable were empty; add the name, or remove the slash`, written)
 		case mode != "allow" && mode != "forbid":
 			return nil, fmt.Errorf(`the rule for %q must be "allow" or "forbid"`, written)
 		case rules[clean] != nil:
@@ -81,6 +83,16 @@ func normalizeRules(value any, _ object) (any, error) {
 		rules[clean] = mode
 	}
 	return rules, nil
+}
+
+// allowsAnyName reports whether a rule allows a wildcard right after the prefix. It would override a rule that forbids the prefix.
+func allowsAnyName(rules object, prefix string) bool {
+	for written, mode := range rules {
+		if mode == "allow" && strings.HasPrefix(written+"/", prefix+"*/") {
+			return true
+		}
+	}
+	return false
 }
 
 // grantOf returns the attributes `mapping` and `rules` of a host or a range in the API. There, mode 1 allows, and mode 0 forbids.

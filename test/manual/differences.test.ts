@@ -141,6 +141,38 @@ const CHECKS: Readonly<Record<string, readonly Check[]>> = {
   'an empty JSON key in the data: is rejected with 400': [
     async () => expect((await manage('PUT', '/v1/data/a', '{"":"x","b":"y"}')).status).toBe(400),
   ],
+  'DELETE or POST of data or mappings with a final /: is rejected with 400; remove the slash': [
+    ['paths-collections-with-slash'],
+    async () => expect((await manage('POST', '/v1/data/nodes/', '{}')).status).toBe(400),
+  ],
+  'a target or an allowing rule with a final /: is rejected with 400; remove the slash': [
+    ['mapping-does-not-need-its-target', 'rules-paths-are-cleaned', 'wait-self-target-spelling'],
+  ],
+  '// in the path or a key of a write: is rejected with 400; remove one slash': [
+    async () => {
+      expect((await manage('PUT', '/v1/data/a//b', '"1"')).status).toBe(400);
+      expect((await manage('PUT', '/v1/data', '{"a//b":"1"}')).status).toBe(400);
+    },
+  ],
+  'two keys for one path, such as /api and /api/: are rejected with 400; keep one key': [
+    async () => {
+      for (const body of ['{"/api":1,"/api/":2}', '{"api/b":1,"api":{"b":2}}'])
+        expect(await manage('PUT', '/v1/data/twice', body)).toMatchObject({
+          status: 400,
+          text: expect.stringContaining('"/twice/api'),
+        });
+    },
+  ],
+  "DELETE ?subs=a,b, if a child is named a,b: is rejected with 400; repeat subs, or use the child's path": [
+    async () => {
+      await put('/v1/data/commas', { 'a,b': '1', a: '2', b: '3', c: '4', 'c,d': '5' });
+      expect((await manage('DELETE', '/v1/data/commas?subs=a%2Cb')).status).toBe(400);
+      expect((await manage('DELETE', '/v1/data/commas?subs=a&subs=b')).status).toBe(200);
+      await cluster.client().data.delete('/commas', { subs: ['c', 'd'] });
+      expect((await manage('DELETE', '/v1/data/commas/a,b')).status).toBe(200);
+      expect((await manage('GET', '/v1/data/commas')).text).toBe('/c,d\t5\n');
+    },
+  ],
   'a rule with an unknown field, or a repeated key in rules or mappings: is rejected with 400': [
     async () => {
       for (const body of ['{"::1":[{"path":"/a","except":"b"}]}', '{"::1":[],"::1":[]}'])

@@ -42,7 +42,7 @@ export function targetOf(
   tree: '/v1/data' | '/v1/mapping' | '/v1/hosts' | '/v1/profiles' | '/v1/ranges' | '/v1/exposures',
   path: string,
 ): string {
-  return `${tree}${path.split('/').map(encodeURIComponent).join('/')}`;
+  return path === '/' ? tree : `${tree}${path.split('/').map(encodeURIComponent).join('/')}`;
 }
 
 export function deletionOf(path: string): BatchOperation {

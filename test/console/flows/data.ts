@@ -44,7 +44,7 @@ export function dataFlows(stage: Stage): void {
     await tab.go('#/data/sites');
     await tab.button('New').click();
     await tab.field('Name').fill('..');
-    await tab.sees('A name cannot be "." or "..".');
+    await tab.sees('The path has "." or ".." as a name');
   });
 
   test('reads a large branch in pages, draws only a part, and follows a link beyond it', async () => {

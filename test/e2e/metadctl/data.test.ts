@@ -204,3 +204,21 @@ test('edit leaves the line breaks of other values, and put replaces a list', asy
     zz: script,
   });
 });
+
+test('a wildcard with more matches than a batch has operations sends only the changes', async () => {
+  const { data: tree } = cluster.client();
+  const hosts = Array.from({ length: 1200 }, (_, i) => [`n${i}`, { ntp: { a: 'old' }, role: 'db' }]);
+  await tree.merge('/many', Object.fromEntries(hosts));
+  // Replacing the whole branch would make this value permanent.
+  const lease = await cluster.client().leases.acquire('/many', { ttlMs: 60_000 });
+  await tree.merge('/many/n1/member', 'up', { lease });
+  const before = await cluster.version(1);
+  expect(await run('put', '/many/*/ntp', '-f', fileWith('b: new'), '--replace', '--yes')).toMatchObject({
+    code: 0,
+  });
+  expect(await data('/many/n1')).toEqual({ member: 'up', ntp: { b: 'new' }, role: 'db' });
+  expect(await run('delete', '/many/*/ntp', '--yes')).toMatchObject({ code: 0 });
+  expect(await cluster.version(1)).toBe(before + 2);
+  await lease.release();
+  expect(await data('/many')).toEqual(Object.fromEntries(hosts.map(([name]) => [name, { role: 'db' }])));
+});

@@ -269,6 +269,10 @@ describe('bodies', () => {
       const reply = await sendRaw(cluster.node(1).ports.manage, request);
       expect(reply).toMatch(/^HTTP\/1\.1 400.*takes no body/s);
     }
+    // With this header, Node.js sends the body only after the node has responded.
+    expect(await sendRaw(cluster.node(1).ports.manage, `${head}Expect: 100-continue\r\n\r\n`)).toMatch(
+      /^HTTP\/1\.1 400.*takes no body/s,
+    );
     expect((await ask(1, 'manage', 'GET', '/v1/data/unframed/b')).status).toBe(200);
   });
 

@@ -112,7 +112,7 @@ const STORIES: readonly Story[] = [
     created: [
       `range = "FD00:8::/64@green"
        mapping = { config = ["/sites/a", "/roles/web"], more = { dns = "/dns" }, empty = {} }
-       rules = { "/sites//a/" = "allow", "/sites/a/key" = "forbid" }`,
+       rules = { "/sites/a" = "allow", "/sites/a/key/" = "forbid" }`,
       {
         range: 'fd00:8::/64@green',
         mapping: { config: ['/sites/a', '/roles/web'], more: { dns: '/dns' } },

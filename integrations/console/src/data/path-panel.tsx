@@ -1,4 +1,4 @@
-import { canonicalPath, hasDotName, joinPath, ROOT, segmentsOf } from '@metad/kv-store/internal/portable';
+import { canonicalPath, findNameFault, joinPath, ROOT, segmentsOf } from '@metad/kv-store/internal/portable';
 import { useState } from 'preact/hooks';
 import { findUncovered } from '../../../operator-shared/src/hidden-values.ts';
 import { plural } from '../../../operator-shared/src/text.ts';
@@ -237,7 +237,8 @@ function NameDialog({ branch, onClose }: { readonly branch: string; readonly onC
   const path = joinPath(branch, canonicalPath(name.trim()));
   const [refused, setRefused] = useState<{ path: string; fault: string } | null>(null);
   const [draft, setDraft] = useDraft<Draft>(`data ${path}`);
-  const nameFault = hasDotName(name.trim()) ? 'A name cannot be "." or "..".' : null;
+  const pathFault = name.trim() === '' ? null : findNameFault(name.trim(), { mayEndInSlash: true });
+  const nameFault = pathFault && `The path ${pathFault}.`;
   const begin = async () => {
     const content = await readContent(client, path, { consistency: 'local' });
     if (content.values.size > 0) throw new Error('This name exists. Choose another name, or edit that path');

@@ -218,7 +218,7 @@ function Form({ address, like: linkedLike, name: linkedName, uuid, network }: Ad
             label="Forbidden paths"
             placeholder="/roles/web/secret"
             hint="Optional. One on each line."
-            fault={paths.map(findRulePathFault).find(Boolean) ?? null}
+            fault={paths.map((path) => findRulePathFault(path)).find(Boolean) ?? null}
             rows={2}
             limit={MAX_LIST_CHARACTERS}
             {...bind('forbidden')}

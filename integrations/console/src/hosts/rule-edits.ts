@@ -1,13 +1,18 @@
-import { ALLOW, hasDotName, isAtOrBelow } from '@metad/kv-store/internal/portable';
+import { ALLOW, FORBID, findRuleFault, isAtOrBelow } from '@metad/kv-store/internal/portable';
 import type { AccessRule } from '@metad/metad-api/client';
 import { withDerivedRules, withoutDerivedRules } from '../../../operator-shared/src/derived-rules.ts';
 import { type Grant, targetsOf } from '../../../operator-shared/src/grant.ts';
 import { findLengthError, MAX_PATH_CHARACTERS } from '../parts/limits.ts';
 
-/** Returns why a typed path is not suitable for a rule, or null. */
-export function findRulePathFault(path: string): string | null {
+/** Returns why a typed path is not suitable for a rule with this mode beside the other `rules`, or null. */
+export function findRulePathFault(
+  path: string,
+  mode: AccessRule['mode'] = FORBID,
+  rules: readonly AccessRule[] = [],
+): string | null {
   if (!path.startsWith('/')) return 'A path must start with /.';
-  if (hasDotName(path)) return 'A name cannot be "." or "..".';
+  const fault = findRuleFault({ path, mode }, rules);
+  if (fault !== null) return `The path ${fault}.`;
   if (!isAtOrBelow(path, '/self')) return findLengthError(path, MAX_PATH_CHARACTERS);
   return 'Rules apply to the data, not to /self. Enter the path to which the mapping leads, such as /nodes/NAME/key for /self/node/key.';
 }

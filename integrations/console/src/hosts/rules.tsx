@@ -1,4 +1,4 @@
-import { ALLOW, canonicalPath } from '@metad/kv-store/internal/portable';
+import { ALLOW, canonicalPath, FORBID } from '@metad/kv-store/internal/portable';
 import type { AccessRule, ManagedHost } from '@metad/metad-api/client';
 import type { ComponentChildren } from 'preact';
 import { useLayoutEffect, useRef } from 'preact/hooks';
@@ -135,8 +135,8 @@ function Editor({ host, version, grant, draft, setDraft }: RulesEditing & { read
   const typed = draft.typed.trim();
   const write = useWrite([rules, version, expose]);
   const after = { ...grant, rules };
-  const pathFault = findRulePathFault(typed);
-  const hasValidPath = pathFault === null;
+  const pathFault = findRulePathFault(typed, ALLOW);
+  const mayForbid = findRulePathFault(typed, FORBID, rules ?? []) === null;
   const input = useRef<HTMLInputElement>(null);
   const change = (parts: Partial<Draft>): void => {
     write.clear();
@@ -200,10 +200,10 @@ function Editor({ host, version, grant, draft, setDraft }: RulesEditing & { read
             onInput={(event) => setDraft({ ...draft, typed: event.currentTarget.value })}
             {...VERBATIM}
           />
-          <button type="button" disabled={!hasValidPath} onClick={() => add('allow')}>
+          <button type="button" disabled={pathFault !== null} onClick={() => add('allow')}>
             Allow
           </button>
-          <button type="button" disabled={!hasValidPath} onClick={() => add('forbid')}>
+          <button type="button" disabled={!mayForbid} onClick={() => add('forbid')}>
             Forbid
           </button>
         </form>

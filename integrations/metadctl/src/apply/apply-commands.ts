@@ -1,6 +1,5 @@
-import { canonicalPath } from '@metad/kv-store/internal';
 import { type Command, InvalidArgumentError, Option } from 'commander';
-import { collect, parseNetwork, parseWrittenPath } from '../framework/argument-parsers.ts';
+import { collect, parseMergedPath, parseNetwork, parseWrittenPath } from '../framework/argument-parsers.ts';
 import { EXIT, usageError } from '../framework/command-error.ts';
 import { manageCommand, withClient } from '../framework/manage-command.ts';
 import { EXPOSE } from '../hosts/grant-flags.ts';
@@ -175,7 +174,7 @@ function parseScope(text: string): string {
 }
 
 function parseExclusion(text: string): string {
-  if (text.startsWith('/')) return canonicalPath(text);
+  if (text.startsWith('/')) return parseMergedPath(text);
   if (text === 'cloud-init') return text;
   throw new InvalidArgumentError("Expected a path such as '/roles/*/secret', or cloud-init.");
 }

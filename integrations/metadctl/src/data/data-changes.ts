@@ -1,4 +1,4 @@
-import { isAtOrBelow, joinPath, listMayReplace, segmentsOf } from '@metad/kv-store/internal';
+import { joinPath, listMayReplace, ROOT, segmentsOf } from '@metad/kv-store/internal';
 import type { BatchOperation } from '@metad/metad-api/client';
 import { type Difference, dataDifference } from '../../../operator-shared/src/differences.ts';
 import type { Leaves } from '../../../operator-shared/src/files/leaves.ts';
@@ -102,14 +102,22 @@ export async function planChanges(
     ...replaced.map(replacementOf),
     ...(written.length > 0 ? [mergeOf(path, written)] : []),
   ];
+  const combined = () => {
+    const added = replaced
+      .flatMap(({ after }) => differencesOf({ path, before: new Map(), after }))
+      .concat(written);
+    return [
+      ...deletionsOf([...deleted, ...replacedPaths], path),
+      ...(added.length > 0 ? [mergeOf(path, added)] : []),
+    ];
+  };
   const needsCondition = (requiresUnchanged || deleted.length + replaced.length > 0) && values.size > 0;
   return {
     differences,
     warnings: uncovered.warnings,
     batch: {
       if: [...(needsCondition ? [{ path, version }] : []), ...covered.conditions, ...uncovered.conditions],
-      do:
-        operations.length <= MAX_OPERATIONS ? operations : replaceWholeContent(content, differences, deleted),
+      do: operations.length <= MAX_OPERATIONS ? operations : combined(),
     },
   };
 }
@@ -132,23 +140,14 @@ async function findCovered(
   };
 }
 
-/** Replaces the whole content at once, for changes that would need more operations than a batch allows. */
-function replaceWholeContent(
-  { path, values, leased }: Content,
-  differences: readonly Difference[],
-  deleted: readonly string[],
-): BatchOperation[] {
-  if (differences.filter(({ place }) => leased.has(place)).length < leased.size)
-    throw conflict(
-      `this many changes would make the leased values below ${path} permanent; change fewer paths at once`,
-    );
-  const after = new Map(values);
-  for (const { place: leaf, to } of differences) {
-    if (to === null) after.delete(leaf);
-    else after.set(leaf, String(to));
-  }
-  const above = deleted.filter((branch) => !isAtOrBelow(branch, path));
-  return [...above.map(deletionOf), replacementOf({ path, after })];
+/** Deletes any number of paths, with one operation for all that are below `parent`. */
+function deletionsOf(paths: readonly string[], parent: string): BatchOperation[] {
+  const prefix = parent === ROOT ? ROOT : `${parent}/`;
+  // A blank name in `subs` is ignored.
+  const isSub = (path: string) => path.startsWith(prefix) && path.slice(prefix.length).trim() !== '';
+  const subs = paths.filter(isSub).map((path) => path.slice(prefix.length));
+  const others = paths.filter((path) => !isSub(path)).map(deletionOf);
+  return [...others, { delete: targetOf('/v1/data', parent), subs }];
 }
 
 function replacementOf({ path, after }: Omit<PathChange, 'before'>): BatchOperation {

@@ -1,7 +1,8 @@
-import { type Command, InvalidArgumentError } from 'commander';
+import { canonicalPath, findNameFault } from '@metad/kv-store/internal/portable';
+import type { Command } from 'commander';
 import { Leaves } from '../../../operator-shared/src/files/leaves.ts';
 import { asParsed, type Parsed } from '../../../operator-shared/src/files/tree.ts';
-import { parseWrittenPath } from '../framework/argument-parsers.ts';
+import { parseMergedPath, parseWrittenPath } from '../framework/argument-parsers.ts';
 import { nothingAt, usageError } from '../framework/command-error.ts';
 import { type FormatFlags, formatOptions, readDocument } from '../framework/document-file.ts';
 import { type ManageCommand, type ManageSession, withClient } from '../framework/manage-command.ts';
@@ -29,7 +30,12 @@ last line break. --raw stores any text file whole.
   metadctl put '/nodes/*/ntp' 10.0.0.9 --where role=db`;
 
 export function putCommand(): Command {
-  const put = dataWriteCommand('put', 'Store a value, or the contents of a file, at a path.')
+  // Whether the path may end with a slash depends on `--replace`, so the action gets it as it was typed.
+  const put = dataWriteCommand(
+    'put',
+    'Store a value, or the contents of a file, at a path.',
+    (path) => parseMergedPath(path) && path,
+  )
     .argument('[value]', 'Value to store. Omit the value if you pass --file')
     .option(
       '-f, --file <file>',
@@ -42,9 +48,11 @@ export function putCommand(): Command {
     .addHelpText('after', PUT_NOTES);
   for (const option of formatOptions()) put.addOption(option);
   return put.action(async (path: string, value: string | undefined, flags: PutFlags, command: Command) => {
+    const fault = flags.replace ? findNameFault(path) : null;
+    if (fault !== null) throw usageError(`the path to replace ${fault}`);
     const document = documentOf(value, flags);
     await withClient(command, async (session) =>
-      write(await planPut(path, document, flags, session), flags, session),
+      write(await planPut(canonicalPath(path), document, flags, session), flags, session),
     );
   });
 }
@@ -87,27 +95,27 @@ function documentOf(value: string | undefined, flags: PutFlags): Parsed {
 }
 
 export function deleteCommand(): Command {
-  return dataWriteCommand('delete', 'Remove a value, or everything below a path.').sessionAction(
-    async (session, path: string, flags: DataFlags) => {
-      const { client, signal } = session;
-      const { content, matches, hasWildcard } = await select(client, { path, where: flags.where }, signal);
-      const changes = [...matches]
-        .filter(([, before]) => before.size > 0)
-        .map(([match, before]) => ({ path: match, before, after: new Map() }));
-      if (changes.length === 0) throw nothingAt(path);
-      const plan = await planChanges(changes, content, session);
-      await write({ ...plan, needsConsent: hasWildcard }, flags, session);
-    },
-  );
+  return dataWriteCommand(
+    'delete',
+    'Remove a value, or everything below a path.',
+    parseWrittenPath,
+  ).sessionAction(async (session, path: string, flags: DataFlags) => {
+    const { client, signal } = session;
+    const { content, matches, hasWildcard } = await select(client, { path, where: flags.where }, signal);
+    const changes = [...matches]
+      .filter(([, before]) => before.size > 0)
+      .map(([match, before]) => ({ path: match, before, after: new Map() }));
+    if (changes.length === 0) throw nothingAt(path);
+    const plan = await planChanges(changes, content, session);
+    await write({ ...plan, needsConsent: hasWildcard }, flags, session);
+  });
 }
 
-/** Refuses an empty path, because an unset variable in a script must not mean all data. */
-function parsePath(path: string): string {
-  if (path !== '') return parseWrittenPath(path);
-  throw new InvalidArgumentError('Expected a path, such as /nodes/web-1, or / for all data.');
-}
-
-function dataWriteCommand(name: string, description: string): ManageCommand {
+function dataWriteCommand(
+  name: string,
+  description: string,
+  parsePath: (text: string) => string,
+): ManageCommand {
   return writeCommand(name, description)
     .argument(
       '<path>',

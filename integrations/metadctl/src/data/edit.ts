@@ -9,7 +9,7 @@ import type { Command } from 'commander';
 import { formatYaml } from '../../../operator-shared/src/files/format-yaml.ts';
 import { asParsed, type Parsed } from '../../../operator-shared/src/files/tree.ts';
 import { valuesAt } from '../../../operator-shared/src/values.ts';
-import { parseWrittenPath } from '../framework/argument-parsers.ts';
+import { parseMergedPath } from '../framework/argument-parsers.ts';
 import { CommandError, notFound } from '../framework/command-error.ts';
 import { parseDocument, withoutLastBreak } from '../framework/document-file.ts';
 import { type WriteFlags, write, writeCommand } from '../framework/write.ts';
@@ -18,7 +18,7 @@ import { readContent } from './selection.ts';
 
 export function editCommand(): Command {
   return writeCommand('edit', 'Change a value, or everything below a path, in $EDITOR.')
-    .argument('<path>', 'Path in the metadata, such as /nodes/web-1', parseWrittenPath)
+    .argument('<path>', 'Path in the metadata, such as /nodes/web-1', parseMergedPath)
     .sessionAction(async (session, path: string, flags: WriteFlags) => {
       const { client, signal } = session;
       const state = await client.data.get(path, { signal });

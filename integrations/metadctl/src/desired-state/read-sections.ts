@@ -1,6 +1,6 @@
 import { FileError } from '@metad/cluster-api/internal/file-error';
 import { ROOT } from '@metad/kv-store/internal';
-import { ALLOW, FORBID, isMacClient } from '@metad/kv-store/internal/portable';
+import { ALLOW, FORBID, findRuleFault, isMacClient } from '@metad/kv-store/internal/portable';
 import { BOOT_FILES, dataPathOf, profilePathOf } from '@metad/kv-store/internal/vm/host-model';
 import type { AccessRule, BootFile, Mapping } from '@metad/metad-api/client';
 import { clientInAnySpelling } from '@metad/metad-api/internal';
@@ -14,7 +14,7 @@ import {
   parseNetwork,
   parseProfileName,
   parseRange,
-  parseWrittenPath,
+  unlessFaulty,
 } from '../framework/argument-parsers.ts';
 import { bootFileNamed } from '../framework/boot-files.ts';
 import { bootFolderOf, CLOUD_INIT, type DesiredState, type PartialGrant } from './desired-state.ts';
@@ -226,8 +226,14 @@ function readMapping(part: Parsed): Mapping {
 function readRules(part: Parsed): AccessRule[] | null {
   if (part.tree === '') return null;
   const rules = new Map<string, AccessRule>();
-  for (const [at, { path: written, mode }] of check(RULES, part).entries()) {
-    const path = parseName(parseWrittenPath, written, () => part.where([at]));
+  const list = check(RULES, part);
+  for (const [at, { path: written, mode }] of list.entries()) {
+    const fault = findRuleFault({ path: written, mode }, list);
+    const path = parseName(
+      (text) => unlessFaulty(text, fault),
+      written,
+      () => part.where([at]),
+    );
     if (rules.has(path)) throw new FileError(`${part.where([at])}: ${path} has two rules; keep one`);
     rules.set(path, { path, mode });
   }

@@ -1,5 +1,5 @@
 import { isIP } from 'node:net';
-import { canonicalPath, hasDotName } from '@metad/kv-store/internal/portable';
+import { canonicalPath, findNameFault } from '@metad/kv-store/internal/portable';
 import { HOST_NAME, MAX_HOST_PROFILES, PROFILE_NAME } from '@metad/kv-store/internal/vm/host-model';
 import { clientInAnySpelling, NETWORK_NAME, readRange } from '@metad/metad-api/internal';
 import { InvalidArgumentError } from 'commander';
@@ -9,8 +9,17 @@ import { printable } from '../../../operator-shared/src/text.ts';
 // cluster stores.
 
 export function parseWrittenPath(text: string): string {
-  if (hasDotName(text)) throw new InvalidArgumentError('Expected a path without ".." or "." as a name.');
-  return canonicalPath(text);
+  return unlessFaulty(text, findNameFault(text));
+}
+
+/** For a path at which a final slash cannot lead to the removal of more data. */
+export function parseMergedPath(text: string): string {
+  return unlessFaulty(text, findNameFault(text, { mayEndInSlash: true }));
+}
+
+export function unlessFaulty(path: string, fault: string | null): string {
+  if (fault !== null) throw new InvalidArgumentError(`The path ${fault}.`);
+  return canonicalPath(path);
 }
 
 export function isHostName(text: string): boolean {

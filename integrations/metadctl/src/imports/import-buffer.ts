@@ -125,7 +125,7 @@ export class ImportBuffer {
       for (const suspect of suspects)
         if (!data.values.has(suspect.stem) && !data.branches.has(suspect.stem))
           this.note(
-            `${client} has a rule or a mapping target that is imported unchanged, but matches no data: ${describeSuspect(suspect)}`,
+            `${client} has a rule or a mapping target that is imported unchanged, but looks misspelled: ${describeSuspect(suspect)}`,
           );
       if (mapping.has('/cloud-init'))
         this.note(

@@ -1,5 +1,5 @@
 import { FileError } from '@metad/cluster-api/internal/file-error';
-import { canonicalPath, parentOf, ROOT } from '@metad/kv-store/internal/portable';
+import { canonicalPath, findKeyFault, parentOf, ROOT } from '@metad/kv-store/internal/portable';
 import { addBranchesAbove, type Parsed, type Tree } from './tree.ts';
 
 /** Each value's path repeats all keys above it, so long keys multiply the memory. A node allows far shorter paths. */
@@ -35,7 +35,8 @@ export class Leaves {
       for (const [key, child] of Object.entries(part)) {
         keys.push(key);
         // As in the API, a key may be a relative path.
-        if (key.split('/').includes('..')) fail(`the key ${JSON.stringify(key)} has ".." as a name`);
+        const fault = findKeyFault(key);
+        if (fault !== null) fail(`${JSON.stringify(key)} ${fault}`);
         visit(canonicalPath(path === ROOT ? `/${key}` : `${path}/${key}`), child);
         keys.pop();
       }
@@ -67,5 +68,5 @@ export class Leaves {
 }
 
 function describeValueAndBranch(path: string): string {
-  return `${path} can't have both a value and values below it; note that a slash in a key separates path segments, and that an empty key refers to its parent`;
+  return `${path} can't have both a value and values below it; note that a slash in a key separates path segments`;
 }

@@ -1,6 +1,6 @@
 // What a client may read, and how two grants compare. This module must also run in a browser.
 
-import { canonicalPath, parentOf, segmentsOf } from './path.ts';
+import { canonicalPath, findNameFault, isAtOrBelow, parentOf, segmentsOf } from './path.ts';
 import type { AccessRule, Leaf } from './state-content.ts';
 
 /** The `mode` of a rule that allows reading. */
@@ -30,6 +30,18 @@ export function hasLayers(value: string): boolean {
 /** The paths in a value of the mapping tree, as they were written. Where layers overlap, the later one wins. */
 export function targetsOf(value: string): readonly string[] {
   return hasLayers(value) ? JSON.parse(value) : [value];
+}
+
+/**
+ * `findNameFault` for a rule of a list. A rule that forbids `/nodes/` hides more than one for `/nodes/NAME`, and so may
+ * end with a slash, unless a wildcard in the place of the name would override it.
+ */
+export function findRuleFault({ path, mode }: AccessRule, list: readonly AccessRule[]): string | null {
+  const overrides = (other: AccessRule) =>
+    other.mode === ALLOW && isAtOrBelow(canonicalPath(other.path), canonicalPath(`${path}*`));
+  return findNameFault(path, {
+    mayEndInSlash: mode === FORBID && path.endsWith('/') && !list.some(overrides),
+  });
 }
 
 /**

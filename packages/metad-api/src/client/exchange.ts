@@ -109,6 +109,15 @@ export function targetOf(prefix: string, path: string, query: Query = {}): strin
   return `${prefix}${encoded}` === '' ? `/${searchOf(query)}` : `${prefix}${encoded}${searchOf(query)}`;
 }
 
+/** Returns the path of a write. Throws if a name is empty, because `targetOf` would then select another path. */
+export function writtenPath(path: string, { mayEndInSlash = false } = {}): string {
+  if (!(mayEndInSlash ? /\/\// : /.\/$|\/\//s).test(check('the path', path, TEXT))) return path;
+  throw new MetadError(
+    'invalid',
+    `${JSON.stringify(path)} has an empty name, as if a variable were empty; add the name, or remove the slash`,
+  );
+}
+
 /** Returns a name or an id as one segment of a path. Throws if it would lead to another route. */
 export function segmentOf(name: string): string {
   if (check('the name or id', name, TEXT) !== '' && !name.includes('/')) return name;

@@ -1,6 +1,6 @@
 import type { CallOptions } from './call.ts';
 import { AMOUNT, check, checkOptions, type Rule, TEXT } from './checks.ts';
-import { targetOf } from './exchange.ts';
+import { targetOf, writtenPath } from './exchange.ts';
 import { isNumber, isString, isTextOrNull, listOf, shapeOf } from './guards.ts';
 import { expectDocument, type ManageCalls, type ManageReadOptions } from './manage-call.ts';
 import type { PageBody } from './managed-records.ts';
@@ -69,7 +69,7 @@ export class ManagedLeases {
   async acquire(name: string, options: AcquireOptions): Promise<HeldLease> {
     const { ttlMs, holder, signal, waitMs = Infinity } = checkOptions(options, { waitMs: AMOUNT });
     const ttl = check('ttlMs', ttlMs, TTL_MS) / 1000;
-    const target = targetOf('/v1/leases', check('the name', name, TEXT), {});
+    const target = targetOf('/v1/leases', writtenPath(check('the name', name, TEXT)), {});
     const givenUpAt = performance.now() + waitMs;
     // The first request does not wait. Once its refusal has shown that the endpoints are right, outages are waited out.
     for (let holdMs = 0; ; holdMs = this.#calls.maxHoldMs) {

@@ -10,7 +10,7 @@ import {
   type JsonInput,
   type LeafPage,
 } from './documents.ts';
-import { nameList, type Query, targetOf } from './exchange.ts';
+import { nameList, type Query, targetOf, writtenPath } from './exchange.ts';
 import { isString } from './guards.ts';
 import {
   expectDocument,
@@ -276,14 +276,14 @@ export class ManagedTree {
    * kept, except that an array in the data replaces the old list.
    */
   async merge(path: string, value: JsonInput, options: TreeWriteOptions = {}): Promise<WriteResult> {
-    const target = this.#target(path);
+    const target = this.#target(writtenPath(path, { mayEndInSlash: true }));
     return this.#calls.writeIf({ method: 'PUT', target, body: value }, options);
   }
 
   /** Replaces everything at and below a path with the JSON document `value`. */
   async replace(path: string, value: JsonInput, options: TreeWriteOptions = {}): Promise<WriteResult> {
     refuseEmptyPath(path, 'replace');
-    const target = this.#target(path);
+    const target = this.#target(writtenPath(path));
     return this.#calls.writeIf({ method: 'POST', target, body: value }, options);
   }
 
@@ -291,7 +291,9 @@ export class ManagedTree {
   async delete(path: string, given: TreeDeleteOptions = {}): Promise<WriteResult> {
     const { subs, ...options } = checkOptions(given, { subs: TEXTS });
     if (subs === undefined) refuseEmptyPath(path, 'delete');
-    const target = this.#target(path, { subs: subs && nameList(subs) });
+    // The final comma tells the list from a child whose name has commas.
+    const list = subs && nameList(subs.length > 1 ? [...subs, ''] : subs);
+    const target = this.#target(writtenPath(path), { subs: list });
     return this.#calls.writeIf({ method: 'DELETE', target }, options);
   }
 

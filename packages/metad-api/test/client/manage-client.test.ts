@@ -45,7 +45,7 @@ describe('a write', () => {
     expect(lastOf(node)).toMatchObject({ method: 'POST', target: '/v1/mapping/10.0.0.1' });
     expect(lastOf(node).headers['x-metad-author']).toBe('somebody');
     await client.data.delete('/a', { subs: ['b', 'c'] });
-    expect(lastOf(node)).toMatchObject({ method: 'DELETE', target: '/v1/data/a?subs=b%2Cc', body: '' });
+    expect(lastOf(node)).toMatchObject({ method: 'DELETE', target: '/v1/data/a?subs=b%2Cc%2C', body: '' });
     await client.rules.set({ '10.0.0.1': [{ path: '/', mode: 1 }] });
     expect(lastOf(node)).toMatchObject({ method: 'PUT', target: '/v1/rule' });
     await client.rules.delete(['10.0.0.1', '::1']);

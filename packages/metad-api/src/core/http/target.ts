@@ -1,4 +1,4 @@
-import { canonicalPath, hasDotName, segmentsOf } from '@metad/kv-store/internal';
+import { canonicalPath, findNameFault, segmentsOf } from '@metad/kv-store/internal';
 import { badRequest, type Checked, ok, type Problem, refuse } from './problem.ts';
 
 export interface Target {
@@ -34,13 +34,24 @@ export function splitTarget(target: string): Checked<Target> {
   return ok({ path, query: mark < 0 ? null : new URLSearchParams(origin.slice(mark + 1)) });
 }
 
-export const DOT_NAME = badRequest(
-  'a path in a write must not have "." or ".." as a name; specify the path directly',
-);
+/**
+ * Refuses the target of a write if its path has a name that is `.`, `..` or empty, in any encoding. The encoding must be
+ * valid. `basePath` is the path of the route.
+ */
+export function findNameProblem(target: string, basePath: string, mayEndInSlash: boolean): Problem | null {
+  if (PLAIN_PATH.test(target)) return null;
+  const [rawPath = ''] = originForm(target).split('?', 1);
+  // No name is missing after a base URL that ends with a slash, or before an absolute path that is sent as one parameter.
+  const path = rawPath
+    .replace(/^\/+/, '/')
+    .replaceAll('%2f', '%2F')
+    .replace(`${basePath}/%2F`, `${basePath}/`);
+  const fault = findNameFault(decodeURIComponent(path), { mayEndInSlash });
+  return fault === null ? null : badPath(rawPath, fault);
+}
 
-/** Refuses the target of a write if it has the name `.` or `..`, in any encoding. */
-export function findDotName(target: string): Problem | null {
-  return /^[^?]*?(?:^|\/|%2f)(?:\.|%2e){1,2}(?:[/?]|%2f|$)/i.test(target) ? DOT_NAME : null;
+export function badPath(path: string, fault: string): Problem {
+  return badRequest(`the path ${JSON.stringify(path.slice(0, 200))} ${fault}`);
 }
 
 /** Returns a problem if the path exceeds a limit, else null. */
@@ -105,10 +116,15 @@ export function findWrittenExcess(written: string, limits: PathLimits): Problem 
 }
 
 /** Makes a path from the body of a write canonical, and checks its limits. */
-export function readPath(written: string, limits: PathLimits): Checked<string> {
+export function readPath(
+  written: string,
+  limits: PathLimits,
+  { mayEndInSlash = false } = {},
+): Checked<string> {
   const problem = findWrittenExcess(written, limits);
   if (problem !== null) return refuse(problem);
-  if (hasDotName(written)) return refuse(DOT_NAME);
+  const fault = findNameFault(written, { mayEndInSlash });
+  if (fault !== null) return refuse(badPath(written, fault));
   const path = canonicalPath(written.toWellFormed());
   const excess = findPathExcess(path, limits);
   return excess === null ? ok(path) : refuse(badRequest(describePathExcess(excess, limits)));

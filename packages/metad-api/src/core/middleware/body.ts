@@ -70,9 +70,16 @@ export async function takeBody(c: PortContext): Promise<Problem | null> {
  * parent. The headers are not enough to decide, because some clients and proxies send an empty body in chunks.
  */
 async function refuseBody(c: PortContext): Promise<Problem | null> {
+  const http = c.get('http');
+  // With `Expect`, Node.js sends the body of a DELETE later, and announces neither a length nor chunks.
+  if (
+    http.body.awaitsContinue &&
+    (http.header('content-length') ?? http.header('transfer-encoding')) === undefined
+  )
+    return IGNORED_BODY;
   const blank = c.req.method === 'PUT' ? '{}' : '';
   const limits = { maxBytes: blank.length, budget: c.get('port').transfers.received };
-  const text = await readBody(c.get('http'), limits);
+  const text = await readBody(http, limits);
   if (text.type === 'ok') return ['', blank].includes(text.value) ? c.get('findWithdrawal')() : IGNORED_BODY;
   return text.problem.reason === 'tooLarge' ? IGNORED_BODY : text.problem;
 }

@@ -1,7 +1,7 @@
 import { ROOT } from '@metad/kv-store/internal';
 import { allows } from '../credentials/credential.ts';
 import { badParameter, badRequest, type Problem } from '../http/problem.ts';
-import { findDotName, findPathProblem, splitTarget } from '../http/target.ts';
+import { findNameProblem, findPathProblem, splitTarget } from '../http/target.ts';
 import { quote } from '../render/quote.ts';
 import type { Endpoint, PortContext } from '../routing/context.ts';
 import type { Endpoints } from '../routing/endpoints.ts';
@@ -33,10 +33,21 @@ export function checkTarget(c: PortContext, endpoints: Endpoints): Problem | nul
   return (
     findPathProblem(below, c.get('port').limits) ??
     findEscape(sent, endpoint, endpoints) ??
-    (['GET', 'HEAD'].includes(c.req.method) || endpoint.need === null ? null : findDotName(sent)) ??
+    (['GET', 'HEAD'].includes(c.req.method) || endpoint.need === null
+      ? null
+      : findNameProblem(sent, endpoint.basePath, mayEndInSlash(c.req.method, path, below))) ??
     checkParameters(c, query, endpoints) ??
     findIgnoredLease(c, endpoint)
   );
+}
+
+/**
+ * A final slash is harmless in a merge, and where no name can follow it. `tree-routes.ts` decides for a POST of all
+ * mappings, because the body shows whether it was meant for one client.
+ */
+function mayEndInSlash(method: string, path: string, below: string): boolean {
+  if (method !== 'POST' && method !== 'DELETE') return true;
+  return below === ROOT && path !== '/v1/data' && (path !== '/v1/mapping' || method === 'POST');
 }
 
 /** A change that ignored a lease header would take effect although its sender has lost the lease. */

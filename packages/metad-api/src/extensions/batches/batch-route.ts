@@ -11,7 +11,7 @@ import type {
 import type { Identity } from '../../core/credentials/credential.ts';
 import { atItem, badRequest, type Checked, ok, refuse } from '../../core/http/problem.ts';
 import {
-  findDotName,
+  findNameProblem,
   findPathProblem,
   findWrittenExcess,
   readPath,
@@ -252,8 +252,6 @@ function* readOperation(item: OperationItem, context: BatchContext): Steps<Comma
   const tooLong = findWrittenExcess(written, context);
   if (tooLong !== null) return refuse({ ...tooLong, reason: 'pathTooLong' });
   if (context.size.steps.shouldYieldAfter(1, written.length)) yield;
-  const dotName = findDotName(written);
-  if (dotName !== null) return refuse(dotName);
   const target = splitTarget(written);
   if (target.type === 'problem') return target;
   const { path, query } = target.value;
@@ -264,6 +262,13 @@ function* readOperation(item: OperationItem, context: BatchContext): Steps<Comma
       ),
     );
   }
+  const [route = path] = /^\/v1\/[^/]+/.exec(path) ?? [];
+  const misnamed = findNameProblem(
+    written,
+    route,
+    (item.post ?? item.delete) === undefined || path === RULES_TARGET,
+  );
+  if (misnamed !== null) return refuse(misnamed);
   if (context.records.tops.some((top) => isAtOrBelow(path, top)))
     return yield* context.records.readOperation(item, path, context);
   if (item.patch !== undefined) return refuse(PATCH_ELSEWHERE);

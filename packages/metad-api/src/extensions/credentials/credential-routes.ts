@@ -1,5 +1,5 @@
 import { createRoute } from '@hono/zod-openapi';
-import { canonicalPath, hasDotName, ROOT, type StateView } from '@metad/kv-store/internal';
+import { ROOT, type StateView } from '@metad/kv-store/internal';
 import { z } from 'zod';
 import type {
   CreatedCredentialBody,
@@ -20,7 +20,7 @@ import { type CredentialSetting, credentialsIn } from '../../core/credentials/st
 import { EXPECTED_NETWORK, NETWORK_NAME } from '../../core/http/client-name.ts';
 import { checkExpiry, EXPECTED_EXPIRY } from '../../core/http/expiry.ts';
 import { badRequest, type Checked, ok, type Problem, refuse } from '../../core/http/problem.ts';
-import { DOT_NAME, findPathProblem, findWrittenExcess } from '../../core/http/target.ts';
+import { readPath } from '../../core/http/target.ts';
 import {
   answerDocument,
   documentAnswer,
@@ -28,6 +28,7 @@ import {
   type ManageParts,
   READ_QUERY,
 } from '../../core/manage/base/common.ts';
+import { describeSuspect, findSuspect, isInUse } from '../../core/manage/commands/suspect-paths.ts';
 import {
   confirmRepeat,
   REVOCATION_REQUEST,
@@ -172,6 +173,8 @@ function createCredentialRoute(app: PortApp, parts: ManageParts, hasPortToken: (
     if (problem !== null) return respond(c, problem);
     const stored = parts.feed.read(credentialsIn);
     if (stored.length >= MAX_CREDENTIALS) return respond(c, TOO_MANY);
+    const misspelled = parts.feed.read((view) => findMisspelledScope(view, checked.value, stored));
+    if (misspelled !== null) return respond(c, misspelled);
     const credential = asNewest(checked.value, stored);
     const cleanup = parts.feed.read((view) => removalOf(view, expiredTokens(stored, credential)));
     const requestKey = requestKeyOf(c, body);
@@ -241,21 +244,36 @@ function readCredential(
   const scopes: Record<string, readonly string[]> = {};
   for (const [scope, given] of Object.entries(body.scopes)) {
     if (given === undefined) continue;
-    for (const written of given === true ? [] : given) {
-      const excess = findWrittenExcess(written, settings);
-      if (excess !== null) return refuse(excess);
-      if (hasDotName(written)) return refuse(DOT_NAME);
-    }
-    const paths = given === true ? [ROOT] : given.map((written) => canonicalPath(written.toWellFormed()));
-    for (const one of paths) {
-      const problem = findPathProblem(one, settings);
-      if (problem !== null) return refuse(problem);
+    const paths: string[] = [];
+    for (const written of given === true ? [ROOT] : given) {
+      const read = readPath(written, settings);
+      if (read.type === 'problem') return read;
+      paths.push(read.value);
     }
     scopes[scope] = paths;
   }
   if (Object.keys(scopes).length === 0)
     return refuse(badRequest(`scopes: specify at least one of ${SCOPES.join(', ')}`));
   return ok({ name, scopes, createdAt: now, expiresAt: expiry.value });
+}
+
+/** Refuses a suspect path, unless the data has that name, or the credential has that path already. */
+function findMisspelledScope(
+  view: StateView,
+  { name, scopes }: Credential,
+  stored: readonly CredentialSetting[],
+): Problem | null {
+  const present = stored.flatMap(({ credential }) =>
+    credential.name === name ? Object.values(credential.scopes).flat() : [],
+  );
+  for (const path of [...(scopes.read ?? []), ...(scopes.write ?? [])]) {
+    const suspect = present.includes(path) ? null : findSuspect(path, 'scope');
+    if (suspect !== null && !isInUse(view, suspect))
+      return badRequest(
+        `scopes: ${describeSuspect(suspect)} (a scope covers one path and everything below it; to keep the path as it is, write data there first)`,
+      );
+  }
+  return null;
 }
 
 function nameProblem(name: string): string {

@@ -21,6 +21,7 @@ import { describeConflict } from '../records/host-conflicts.ts';
 import { readAccessChanges } from './access-changes.ts';
 import { type BootChange, findBootChanges, mayChangeBoot, warningsOfBootedGuests } from './booted-guests.ts';
 import { needsOfCommand, needsOfUndo, withoutPresentModes } from './host-permissions.ts';
+import { storedGrantsOf } from './stored-grants.ts';
 import { warningsOf } from './warnings.ts';
 
 /** Replaces the isolation warnings for a sender that may not read hosts and rules. */
@@ -38,6 +39,7 @@ export function createHostWrites(parts: ReviewParts): HostWrites {
     withoutUnchanged: withoutPresentModes,
     review: (write) => reviewWrite(write, parts),
     describeConflict,
+    storedGrantsOf,
     dataPathOf: dataPathOfCondition,
   };
 }

@@ -40,7 +40,7 @@ describe('data', () => {
       zone: 'a',
     });
     await node.write('POST', '/v1/data/app', { only: '1' });
-    await node.write('DELETE', '/v1/data/zone/');
+    await node.write('DELETE', '/v1/data/zone');
     expect(await shown(node, '/v1/data')).toEqual({ app: { only: '1' } });
     await node.write('POST', '/v1/data', {});
     expect(await shown(node, '/v1/data')).toEqual({});
@@ -148,15 +148,15 @@ describe('mapping', () => {
     const node = new TestNode();
     await node.write('PUT', '/v1/mapping', {
       '2001:DB8:0::7': { a: '/a' },
-      '::ffff:10.1.0.1': { b: '//b/' },
+      '::ffff:10.1.0.1': { b: '/b' },
     });
     expect(await shown(node, '/v1/mapping')).toEqual({
-      '10.1.0.1': { b: '//b/' },
+      '10.1.0.1': { b: '/b' },
       '2001:db8::7': { a: '/a' },
     });
     expect(await shown(node, '/v1/mapping/2001:db8::0:7/a')).toBe('/a');
     await node.write('DELETE', '/v1/mapping?subs=%202001:0db8::7%20,10.9.9.9,');
-    expect(await shown(node, '/v1/mapping')).toEqual({ '10.1.0.1': { b: '//b/' } });
+    expect(await shown(node, '/v1/mapping')).toEqual({ '10.1.0.1': { b: '/b' } });
     await node.write('PUT', '/v1/mapping/::ffff:10.1.0.1/g/x', '/x');
     await node.write('DELETE', '/v1/mapping/10.1.0.1?subs=b,.,%20');
     expect(await shown(node, '/v1/mapping/10.1.0.1')).toEqual({ g: { x: '/x' } });
@@ -205,7 +205,7 @@ describe('rules', () => {
   test('are set per client, read for some or all clients, and deleted only for named clients', async () => {
     const node = new TestNode();
     await node.write('POST', '/v1/rule', {
-      '10.1.0.1': [{ path: 'a//b/', mode: 1 }],
+      '10.1.0.1': [{ path: 'a/b', mode: 1 }],
       '10.1.0.2': [{ path: '/x' }, { path: '/y', mode: null }],
       '::1': null,
     });

@@ -24,9 +24,9 @@ describe('the view of a client', () => {
 
   test('with a mapping, the targets are visible at their own paths and at /self', async () => {
     const node = await nodeWithData();
-    await node.write('PUT', '/v1/mapping', {
-      [CLIENT]: { node: '/nodes/1/', g: { app: '/apps', gone: '/x' }, e: { x: '/no' } },
-    });
+    // Stored targets may end with a slash.
+    const value = { node: '/nodes/1/', g: { app: '/apps', gone: '/x' }, e: { x: '/no' } };
+    await node.write('POST', '/v1/batch', { literal: true, do: [{ put: `/v1/mapping/${CLIENT}`, value }] });
     const self = { node: DATA.nodes[1], g: { app: { shop: { port: '80' } } }, e: {} };
     expect(await node.json('/')).toEqual({
       nodes: { 1: DATA.nodes[1] },

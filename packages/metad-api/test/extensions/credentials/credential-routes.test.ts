@@ -49,7 +49,7 @@ describe('a credential', () => {
   test('is made with a random token, of which the state has only a hash', async () => {
     const { node, admin } = guarded();
     const made = await admin('PUT', '/v1/credentials/ci', {
-      scopes: { read: ['/apps/'], metrics: true },
+      scopes: { read: ['/apps'], metrics: true },
       expires: '2999-01-31',
     });
     const shown = {

@@ -1,5 +1,12 @@
-import type { ContentCommand, HistoryChange, Precondition, Version, WriteResult } from '@metad/kv-store';
-import type { StateView } from '@metad/kv-store/internal';
+import type {
+  ContentCommand,
+  HistoryChange,
+  Operations,
+  Precondition,
+  Version,
+  WriteResult,
+} from '@metad/kv-store';
+import type { Grant, StateView } from '@metad/kv-store/internal';
 import type { Need } from '../../credentials/permission.ts';
 import type { Checked, Problem } from '../../http/problem.ts';
 import type { ReviewedWrite, WriteToReview } from './write-plan.ts';
@@ -9,6 +16,14 @@ export type FeatureKind = Exclude<HistoryChange['kind'], 'data' | 'mapping' | 'r
 
 export function isFeatureKind(kind: HistoryChange['kind']): kind is FeatureKind {
   return kind !== 'data' && kind !== 'mapping' && kind !== 'rules';
+}
+
+export type GrantOwner = readonly [kind: 'client' | 'host' | 'range', name: string];
+
+/** The mappings and rules that an owner has: those of some clients, and those in its record. */
+export interface StoredGrants {
+  readonly clients: readonly string[];
+  readonly grants: readonly Grant[];
 }
 
 /**
@@ -22,6 +37,7 @@ export interface HostWrites {
   needsOfUndo(view: StateView, version: Version, changes: readonly HistoryChange[] | null): Iterable<Need>;
   /** Leaves out the parts of operations that would need the scope `admin`, but change nothing. */
   withoutUnchanged(view: StateView, operations: readonly ContentCommand[]): ContentCommand[];
+  storedGrantsOf(view: StateView, owner: GrantOwner, operations: Operations): StoredGrants;
   /** Checks a write that changes more than data. */
   review(write: WriteToReview): Promise<Checked<ReviewedWrite>>;
   describeConflict(

@@ -1,4 +1,4 @@
-import { joinPath, ROOT } from '@metad/kv-store/internal';
+import { canonicalPath, findKeyFault, joinPath, ROOT, segmentsOf } from '@metad/kv-store/internal';
 import { badRequest, invalidJson, ok, type Problem, refuse, tooLarge } from '../../http/problem.ts';
 import { describePathExcess, findPathExcess, findWrittenExcess } from '../../http/target.ts';
 import { quote } from '../../render/quote.ts';
@@ -29,7 +29,7 @@ export function dataTree(limits: LeafLimits): TreeKind {
  *
  * - Scalars become strings. Arrays become branches with the names `0`, `1`, …
  * - Empty objects and arrays have no leaves.
- * - A key may be a relative path, such as `a/b`, but must not be empty or have the name `..`.
+ * - A key may be a relative path, such as `a/b`, but must pass `findKeyFault`. Two keys must not lead to one path.
  */
 export function* flatten(
   base: string,
@@ -45,7 +45,6 @@ export function* flatten(
 }
 
 class Flattener {
-  /** Values by path. If a path occurs twice, the last value is used. */
   readonly leaves = new Map<string, string>();
   /** The paths of the arrays that are not inside another array. */
   readonly lists: string[] = [];
@@ -88,16 +87,16 @@ class Flattener {
   *#addFields(object: JsonObject, below: string): Steps<Problem | null> {
     for (const rawKey of Object.keys(object)) {
       const key = rawKey.toWellFormed();
-      if (key === '')
-        return badRequest(
-          `the object at ${quote(joinPath(this.#base, below || ROOT))} has an empty key; name it or remove it`,
-        );
       const excess = findWrittenExcess(below + key, this.#limits);
       if (excess !== null) return excess;
       if (this.#size.steps.shouldYieldAfter(0, key.length)) yield;
-      const path = resolveKey(below, key);
-      if (path === null)
-        return badRequest(`the key ${JSON.stringify(key)} has ".." as a name; specify the path directly`);
+      const isName = !key.includes('/') && key !== '' && key !== '.' && key !== '..';
+      const fault = isName ? null : findKeyFault(key);
+      if (fault !== null)
+        return badRequest(
+          `in the object at ${quote(joinPath(this.#base, below || ROOT))}, ${quote(key)} ${fault}`,
+        );
+      const path = isName ? `${below}/${key}` : [below, ...segmentsOf(canonicalPath(key))].join('/');
       const problem = yield* this.add(object[rawKey] ?? null, path);
       if (problem !== null) return problem;
     }
@@ -124,13 +123,6 @@ class Flattener {
     // same.
     return { ...tooLarge(`the value of ${path} is larger than ${maxValueBytes} bytes`), details: { path } };
   }
-}
-
-/** Appends a key, which may be a relative path. Returns null if it has the name `..`. */
-function resolveKey(below: string, key: string): string | null {
-  if (!key.includes('/') && key !== '.' && key !== '..') return `${below}/${key}`;
-  const names = key.split('/').filter((name) => name !== '' && name !== '.');
-  return names.includes('..') ? null : [below, ...names].join('/');
 }
 
 /** Returns null for a number outside the range of a double. */

@@ -1,9 +1,9 @@
 import type { AccessRule, ContentCommand } from '@metad/kv-store';
-import { ROOT } from '@metad/kv-store/internal';
+import { findRuleFault } from '@metad/kv-store/internal/portable';
 import { z } from 'zod';
 import type { AccessRule as ClientRule } from '../../../client/documents.ts';
 import { badRequest, type Checked, invalidJson, ok, refuse } from '../../http/problem.ts';
-import { type PathLimits, readPath } from '../../http/target.ts';
+import { badPath, type PathLimits, readPath } from '../../http/target.ts';
 import type { WideShapeOf } from '../../routing/client-types.ts';
 import { isJsonArray, isJsonObject, type JsonValue } from '../../routing/json-body.ts';
 import { parseTyped } from '../../routing/typed-numbers.ts';
@@ -87,21 +87,27 @@ export function* readRules(
   const name = client === null ? 'rules' : `rules of ${client}`;
   if (!isJsonArray(list)) return refuse(invalidJson(`${name}: expected a list of rules`));
   const rules = new Map<string, AccessRule>();
+  const withSlash: AccessRule[] = [];
   for (const [i, item] of list.entries()) {
     const rule = parseTyped(RULE, item);
     if (!rule.success) return refuse(invalidJson(`${name}[${i}]${describe(rule.error)}`));
-    const read = readPath(rule.data.path, limits);
+    const read = readPath(rule.data.path, limits, { mayEndInSlash: true });
     if (read.type === 'problem') return read;
     const path = read.value;
-    // An unset variable must not open the whole tree.
-    if (path === ROOT && !rule.data.path.startsWith('/'))
-      return refuse(badRequest(`${name}[${i}]: the path is empty; for the whole tree, write "/"`));
     if (rules.has(path))
       return refuse(badRequest(`${client ?? 'the list'} has two rules for the path ${path}; keep one`));
-    rules.set(path, { path, mode: rule.data.mode ?? 0 });
+    const mode = rule.data.mode ?? 0;
+    rules.set(path, { path, mode });
+    if (rule.data.path.endsWith('/')) withSlash.push({ path: rule.data.path, mode });
     if (steps.shouldYieldAfter(1, rule.data.path.length)) yield;
   }
-  return ok([...rules.values()]);
+  const all = [...rules.values()];
+  for (const rule of withSlash) {
+    const fault = findRuleFault(rule, all);
+    if (fault !== null) return refuse(badPath(rule.path, fault));
+    if (steps.shouldYieldAfter(all.length)) yield;
+  }
+  return ok(all);
 }
 
 function describe({ issues: [issue] }: z.ZodError): string {

@@ -1,7 +1,8 @@
 import type { AccessRule, Leaf, Operations, Precondition } from '@metad/kv-store';
 import {
   canonicalPath,
-  hasDotName,
+  clientAt,
+  findNameFault,
   parentOf,
   type StateView,
   segmentsOf,
@@ -13,6 +14,7 @@ import { splitTarget } from '../../http/target.ts';
 import { quote } from '../../render/quote.ts';
 import { StepMeter, type Steps } from '../../steps.ts';
 import { SELF } from '../../view/mapping.ts';
+import type { GrantOwner, StoredGrants } from '../base/host-writes.ts';
 
 // A URL is percent-decoded, but the path of a rule, a mapping target or a condition is taken literally. If such a path
 // looks like a URL or a pattern, or has a stray space, it probably matches nothing: the rule forbids nothing, and the
@@ -27,7 +29,7 @@ export interface Suspect {
   readonly cause: string;
 }
 
-type Use = 'allow' | 'forbid' | 'target' | 'condition';
+type Use = 'allow' | 'forbid' | 'target' | 'condition' | 'scope';
 
 /** Rules out most paths quickly, because every registration of a host passes here. */
 const MAYBE_SUSPECT = /[%*\s,?{[\p{Cf}]|\/(?:self|v1)\b/u;
@@ -44,13 +46,13 @@ function causeIn(name: string, use: Use): string | null {
   if (use === 'forbid' && /,$|[?{[]/.test(name))
     return 'looks like a list or a pattern, but the only wildcard is "*"; write one rule for each path';
   if (!name.includes('*')) return null;
-  if (use === 'target' || use === 'condition') return 'has a literal "*"; only rules have wildcards';
+  if (use !== 'allow' && use !== 'forbid') return 'has a literal "*"; only rules have wildcards';
   return name === '*' ? null : 'has a literal "*"; a wildcard must be a whole name, as in /nodes/*/key';
 }
 
 export function findSuspect(written: string, use: Use): Suspect | null {
-  if (hasDotName(written))
-    return { path: written, stem: NO_STEM, cause: 'has "." or ".." as a name; specify the path directly' };
+  const fault = findNameFault(written);
+  if (fault !== null) return { path: written, stem: NO_STEM, cause: fault };
   if (!MAYBE_SUSPECT.test(written)) return null;
   const path = canonicalPath(written);
   const names = segmentsOf(path);
@@ -73,7 +75,7 @@ export function suspectOfRule({ path, mode }: AccessRule): Suspect | null {
 }
 
 export function isInUse(view: StateView, { stem }: Suspect): boolean {
-  return view.leavesPage('data', stem, { after: null, limit: 1 }).length > 0;
+  return stem !== NO_STEM && view.leavesPage('data', stem, { after: null, limit: 1 }).length > 0;
 }
 
 export function describeSuspect({ path, cause }: Suspect): string {
@@ -87,32 +89,58 @@ export function refusalOf(suspect: Suspect): Problem {
   );
 }
 
-/** Returns the suspect rules and mapping targets whose names the write does not create, each with its operation's index. */
-export function* suspectGrants(operations: Operations): Steps<[Suspect, number][]> {
-  const [found, meter] = [new Map<string, [Suspect, number]>(), new StepMeter()];
-  for (const [at, operation] of operations.entries()) {
-    for (const suspect of checkGrants(operation)) {
-      if (suspect !== null && !found.has(suspect.stem)) found.set(suspect.stem, [suspect, at]);
-      if (meter.shouldYieldAfter(1, suspect?.path.length)) yield;
-    }
-  }
-  if (found.size === 0) return [];
-  const written = yield* writtenPaths(operations);
-  return [...found.values()].filter(([{ stem }]) => !written.has(`data${stem}`));
+/** A suspect rule or mapping target in a write. */
+interface SuspectGrant extends Suspect {
+  /** The index of its operation. */
+  readonly at: number;
+  readonly owner: GrantOwner;
 }
 
-function* checkGrants(operation: Operations[number]): Iterable<Suspect | null> {
-  const grant: {
-    readonly mapping?: readonly Leaf[] | undefined;
-    readonly rules?: readonly AccessRule[] | null | undefined;
-  } | null =
-    operation.type === 'putHost' ? operation : operation.type === 'setRange' ? operation.grant : null;
-  const lists =
-    operation.type === 'setRules' ? operation.rules.map(([, rules]) => rules) : [grant?.rules ?? []];
-  for (const rules of lists) for (const rule of rules) yield suspectOfRule(rule);
-  const mapping = 'leaves' in operation && operation.tree === 'mapping' ? operation.leaves : grant?.mapping;
-  for (const [, value] of mapping ?? [])
+/** Returns the suspect rules and mapping targets whose names the write does not create. */
+export function* suspectGrants(operations: Operations): Steps<SuspectGrant[]> {
+  const [found, meter]: [SuspectGrant[], StepMeter] = [[], new StepMeter()];
+  for (const [at, operation] of operations.entries()) {
+    for (const [owner, grant] of grantsIn(operation))
+      for (const suspect of checkGrant(grant)) {
+        if (suspect !== null) found.push({ ...suspect, at, owner });
+        if (meter.shouldYieldAfter(1, suspect?.path.length)) yield;
+      }
+  }
+  if (found.length === 0) return [];
+  const written = yield* writtenPaths(operations);
+  return found.filter(({ stem }) => !written.has(`data${stem}`));
+}
+
+interface PartialGrant {
+  readonly mapping?: readonly Leaf[] | undefined;
+  readonly rules?: readonly AccessRule[] | null | undefined;
+}
+
+function* grantsIn(one: Operations[number]): Iterable<[GrantOwner, PartialGrant | null]> {
+  if (one.type === 'putHost') yield [['host', one.name], one];
+  else if (one.type === 'setNextGrant') yield [['host', one.name], one.grant];
+  else if (one.type === 'setRange') yield [['range', one.name], one.grant];
+  else if (one.type === 'setRules')
+    for (const [client, rules] of one.rules) yield [['client', client], { rules }];
+  else if ('leaves' in one && one.tree === 'mapping')
+    for (const leaf of one.leaves) yield [['client', clientAt(leaf[0])], { mapping: [leaf] }];
+}
+
+function* checkGrant(grant: PartialGrant | null): Iterable<Suspect | null> {
+  for (const rule of grant?.rules ?? []) yield suspectOfRule(rule);
+  for (const [, value] of grant?.mapping ?? [])
     for (const target of targetsOf(value)) yield findSuspect(target, 'target');
+}
+
+/** Returns the suspect paths that an owner has already. A write that repeats one of them adds no mistake. */
+export function storedSuspects(view: StateView, { clients, grants }: StoredGrants): string[] {
+  const ofClients = clients.map((one) => ({
+    mapping: view.leaves('mapping', `/${one}`),
+    rules: view.rules(one),
+  }));
+  return [...grants, ...ofClients].flatMap((grant) =>
+    [...checkGrant(grant)].flatMap((one) => one?.path ?? []),
+  );
 }
 
 /**

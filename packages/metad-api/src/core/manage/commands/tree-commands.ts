@@ -1,7 +1,8 @@
 import type { ContentCommand, Leaf, TreeName } from '@metad/kv-store';
-import { joinPath, ROOT, segmentsOf } from '@metad/kv-store/internal';
+import { findNameFault, joinPath, ROOT, segmentsOf } from '@metad/kv-store/internal';
 import { badRequest, type Checked, ok, refuse } from '../../http/problem.ts';
 import type { PathLimits } from '../../http/target.ts';
+import { quote } from '../../render/quote.ts';
 import type { JsonValue } from '../../routing/json-body.ts';
 import type { Steps } from '../../steps.ts';
 import { notAClient } from './named-network.ts';
@@ -55,16 +56,16 @@ export function* writeTree(
   return ok(lists.length === 0 ? [merge] : [{ type: 'delete', tree, paths: lists, onlyLists: true }, merge]);
 }
 
-/** Returns the command that deletes a path, or with `names` only these children. Missing names are ignored. */
+/**
+ * Returns the command that deletes a path, or with `names` only these children. In the data, a name may be a relative
+ * path. Missing names are ignored.
+ */
 export function* deleteFromTree(
   kind: TreeKind,
   deleted: { readonly path: string; readonly names: readonly string[] | null },
   size: WriteSize,
 ): Steps<Checked<ContentCommand>> {
   const { path, names } = deleted;
-  if (names?.some((name) => name.includes('/'))) {
-    return refuse(badRequest('subs: expected names of children, not paths'));
-  }
   const stored = kind.locate(path);
   const { tree } = kind;
   // Only the mappings have impossible names: each child of their root is a client.
@@ -75,6 +76,8 @@ export function* deleteFromTree(
   const parent = path === ROOT ? ROOT : stored;
   const paths = new Set<string>();
   for (const name of names) {
+    const fault = name.includes('/') ? findSubFault(tree, name) : null;
+    if (fault !== null) return refuse(badRequest(`subs: ${quote(name)} ${fault}`));
     const child = kind.childName(parent, name);
     if (child === null && name.trim() !== '') return refuse(notAClient(null, name.trim()));
     if (child !== null && child !== '.' && child !== '..') paths.add(joinPath(parent, `/${child}`));
@@ -83,4 +86,10 @@ export function* deleteFromTree(
     if (size.steps.shouldYieldAfter(1, name.length)) yield;
   }
   return ok({ type: 'delete', tree, paths: [...paths] });
+}
+
+function findSubFault(tree: TreeName, path: string): string | null {
+  return tree === 'data' && !path.startsWith('/')
+    ? findNameFault(path)
+    : 'is a path; expected the name of a child';
 }

@@ -1,4 +1,5 @@
-import { type Problem, tooLarge } from '../../http/problem.ts';
+import { badRequest, type Problem, tooLarge } from '../../http/problem.ts';
+import { quote } from '../../render/quote.ts';
 import type { MetadSettings } from '../../settings.ts';
 import { StepMeter } from '../../steps.ts';
 
@@ -19,10 +20,12 @@ export class WriteSize {
     this.#maxCharacters = maxBodyBytes * ENTRY_BYTES_PER_BODY_BYTE;
   }
 
-  /** Sets a leaf. Returns a problem if the write then exceeds a size limit. */
+  /** Adds a leaf. Returns a problem if its path has a value already, or if the write then exceeds a size limit. */
   addLeaf(leaves: Map<string, string>, path: string, value: string): Problem | null {
     const before = leaves.size;
-    this.#leaves += leaves.set(path, value).size - before;
+    if (leaves.set(path, value).size === before)
+      return badRequest(`two keys of the body lead to ${quote(path)}, so one value would be lost; keep one`);
+    this.#leaves += 1;
     if (this.#leaves <= this.#maxLeaves) return this.addName(path.length + value.length);
     return tooLarge(`a write can have at most ${this.#maxLeaves} values; send several writes`);
   }

@@ -1,8 +1,11 @@
+import { isDeepStrictEqual } from 'node:util';
 import { createRoute } from '@hono/zod-openapi';
 import type { ContentCommand } from '@metad/kv-store';
-import { ROOT, segmentsOf } from '@metad/kv-store/internal';
+import { joinPath, ROOT, segmentsOf } from '@metad/kv-store/internal';
 import { z } from 'zod';
-import { type Checked, ok } from '../../http/problem.ts';
+import { badRequest, type Checked, ok, type Problem } from '../../http/problem.ts';
+import { findNameProblem } from '../../http/target.ts';
+import { quote } from '../../render/quote.ts';
 import { addRoute } from '../../routing/add-route.ts';
 import type { PortApp, PortContext } from '../../routing/context.ts';
 import { shapeLimits } from '../../routing/json-shape.ts';
@@ -139,6 +142,9 @@ function writeRoutes(app: PortApp, { kind, path, name, document }: TreeRoute, pa
     });
     addRoute(app, route, (c) => {
       const written = { path: c.get('path'), document: c.req.valid('json') };
+      const clears = how === 'replace' && written.path === ROOT && isDeepStrictEqual(written.document, {});
+      const missing = clears ? findNameProblem(c.get('http').target, path, false) : null;
+      if (missing !== null) return respond(c, missing);
       return change(c, c.req.valid('header'), (asked, size) => writeTree(asked, how, written, size));
     });
   }
@@ -149,8 +155,35 @@ function writeRoutes(app: PortApp, { kind, path, name, document }: TreeRoute, pa
     summary: 'Remove a path, or some of its children',
     request: { query: queryOf(DELETE_QUERY.extend(QUERY_BY_TREE[kind.tree])), headers: CONDITIONAL_HEADERS },
   });
-  addRoute(app, route, (c) => {
+  addRoute(app, route, async (c) => {
+    const ambiguity = await findAmbiguousSubs(c, kind, parts);
+    if (ambiguity !== null) return respond(c, ambiguity);
     const deleted = { path: c.get('path'), names: c.req.valid('query').subs ?? null };
+    if (deleted.names?.some((name) => name.includes('/')))
+      return respond(c, badRequest('subs: expected names of children, not paths'));
     return change(c, c.req.valid('header'), (asked, size) => deleteFromTree(asked, deleted, size));
   });
+}
+
+/** Refuses `subs=web,db` if a child is named `web,db`, because the request may mean that child. */
+async function findAmbiguousSubs(
+  c: PortContext,
+  kind: TreeKind,
+  parts: ManageParts,
+): Promise<Problem | null> {
+  const lists =
+    c.var.search?.getAll('subs').filter((text) => text.includes(',') && !text.includes('/')) ?? [];
+  const asked = kindFor(c, kind, parts);
+  const parent = lists.length > 0 && asked.type === 'ok' ? asked.value.locate(c.var.path) : null;
+  if (parent === null) return null;
+  const lag = await parts.freshness.passBarrier();
+  if (lag !== null) return lag;
+  const first = { after: null, limit: 1 };
+  const child = parts.feed.read((view) =>
+    lists.find((name) => view.leavesPage(kind.tree, joinPath(parent, `/${name}`), first).length > 0),
+  );
+  if (child === undefined) return null;
+  return badRequest(
+    `subs: ${quote(child)} is both a list and the name of a child; to remove that child, put its name in the path; to remove several children, repeat the parameter, as in subs=a&subs=b`,
+  );
 }

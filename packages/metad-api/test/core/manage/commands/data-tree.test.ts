@@ -27,7 +27,7 @@ describe('a JSON document as leaves', () => {
     ['["a",null,{},"b"]', { 0: 'a', 1: '', 3: 'b' }],
     ['{"o":{},"a":[],"deep":{"er":{}}}', {}],
     [
-      '{"a/b/c":"1","/lead":"3","trail/":"4","x":{"y//z":"5"}}',
+      '{"a/b/c":"1","/lead":"3","trail/":"4","x":{"y/./z":"5"}}',
       { 'a/b/c': '1', lead: '3', trail: '4', 'x/y/z': '5' },
     ],
     ['{"./a":"1","..b":"2"}', { a: '1', '..b': '2' }],
@@ -65,8 +65,8 @@ describe('a document is refused', () => {
     ['{"a":{"b/../x":"1"}}', /".." as a name/],
     [`{"${'a/'.repeat(70)}b":"1"}`, /deeper than 64/],
     [`{"${'x'.repeat(2050)}":"1"}`, /longer than 2048 bytes/],
-    ['{"":"x","a":"1"}', /"\/c" has an empty key/],
-    ['{"a":{"b":"1","":{"b":"2"}}}', /"\/c\/a" has an empty key/],
+    ['{"":"x","a":"1"}', /"\/c", "" is an empty key/],
+    ['{"a":{"b":"1","":{"b":"2"}}}', /"\/c\/a", "" is an empty key/],
     [`{"a":${'['.repeat(300)}${']'.repeat(300)}}`, /nested deeper/],
     [`{"a":${'[0,'.repeat(70)}0${']'.repeat(70)}}`, /deeper than 64 levels/],
   ])('%s', (text, message) => {

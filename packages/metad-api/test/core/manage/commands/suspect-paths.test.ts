@@ -17,7 +17,7 @@ test.for([
   ['/web/secret\u200b', 'invisible character'],
   ['/teams/a%40b', 'percent-encoded'],
   ['/v1/data/nodes', 'leave out /v1/data'],
-  ['', 'the path is empty'],
+  ['', '"" is empty'],
   ['.', 'as a name'],
   ['/a/../b', 'as a name'],
 ] as const)('every route refuses a rule that forbids %j', async ([path, cause]) => {
@@ -175,4 +175,40 @@ test('a spelling of a path means the same value in every place, or is refused', 
     { numRuns: 150 },
   );
   for (const count of Object.values(accepted)) expect(count).toBeGreaterThan(runs / 20);
+});
+
+test('a write may repeat the suspect paths of its own host, client or range, and of nobody else', async () => {
+  const port = ManagePort.open();
+  const grant = { mapping: { cert: '/certs/*.example.com', old: '/old/' }, rules: forbidding('/key*') };
+  const repeats = [
+    { put: '/v1/hosts/web', value: { addresses: ['::1'], ...grant } },
+    { put: '/v1/hosts/parked', value: { addresses: [], ...grant } },
+    { put: '/v1/ranges/fd00::/64', value: grant },
+    { put: '/v1/mapping/::3', value: grant.mapping },
+    { put: '/v1/rule', value: { '::3': grant.rules } },
+  ];
+  await port.must('POST /v1/batch', { literal: true, do: repeats });
+  for (const operation of repeats) await port.must('POST /v1/batch', { do: [operation] });
+  await port.must('POST /v1/batch', {
+    do: [
+      { patch: '/v1/hosts/web', value: { addresses: ['::1', '::2'] } },
+      { post: '/v1/mapping/::2', value: grant.mapping },
+    ],
+  });
+  await port.must('PUT /v1/hosts/new', { addresses: ['::3'], takeOver: true, ...grant });
+  expect(await port.refusal('PUT /v1/mapping/::4', { old: '/old/' })).toContain('ends with "/"');
+  expect(await port.refusal('PATCH /v1/hosts/web', { mapping: { more: '/more/*' } })).toContain('/more/*');
+  const next = { default: { mapping: { more: '/more/' }, rules: null } };
+  expect(await port.refusal('PATCH /v1/hosts/web', { next })).toContain('/more/');
+});
+
+test('a scope with a wildcard is refused, unless the data has that name or the credential has that scope', async () => {
+  const port = ManagePort.open();
+  const scopes = { write: ['/apps/*/members'] };
+  await expect(port.withScopes(scopes)).rejects.toThrow('only rules have wildcards');
+  await port.must('PUT /v1/data/apps/*/name', 'star');
+  await port.withScopes(scopes);
+  await port.must('DELETE /v1/data/apps');
+  await port.withScopes(scopes);
+  await expect(port.withScopes(scopes, 'other')).rejects.toThrow('400');
 });

@@ -10,7 +10,7 @@ async function erasedNode() {
   await calls.must('PUT /v1/data', { a: { key: 'secret 2' }, c: 'new' }, { 'idempotency-key': 'second' });
   await calls.must('PUT /v1/data/a-b', 'new', { 'idempotency-key': 'third' });
   await calls.must('DELETE /v1/data/a');
-  expect((await calls.must('POST /v1/erase-preview', { path: '/a/' })).body).toEqual({
+  expect((await calls.must('POST /v1/erase-preview', { path: '/a' })).body).toEqual({
     path: '/a',
     versions: 2,
     present: false,
