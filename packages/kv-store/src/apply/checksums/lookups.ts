@@ -1,5 +1,4 @@
 import type Database from 'better-sqlite3';
-import { tablesInOldLayout } from '../tables/table-layout.ts';
 import { columnsOf } from './checksum-columns.ts';
 import { damagedIndex, defineFunctions } from './row-checksums.ts';
 
@@ -28,7 +27,7 @@ export class Lookups {
   readonly #table: string;
   /** The last column of the key. */
   readonly #name: string;
-  /** False for all tables of a file with the old layout, because an undo can bring back such a table. */
+  /** Also false if one of the table's aside tables has none, because an undo can make that the table. */
   readonly #hasRowIds: boolean;
 
   constructor(db: Database.Database, table: 'data' | 'mapping' | 'registry' | 'settings') {
@@ -36,7 +35,8 @@ export class Lookups {
     this.#db = db;
     this.#table = table;
     this.#name = columnsOf(table).key.at(-1) ?? '';
-    this.#hasRowIds = table !== 'mapping' && tablesInOldLayout(db).length === 0;
+    const withoutRowIds = "SELECT 1 FROM pragma_table_list WHERE schema = 'main' AND wr AND instr(name, ?)";
+    this.#hasRowIds = table !== 'mapping' && db.prepare(withoutRowIds).get(table) === undefined;
   }
 
   /** Run the statement with `get`, which skips the edges if the row exists. */
