@@ -99,7 +99,7 @@ function backupCommand(options: ProgramOptions): Command {
     .addOption(identityOption())
     .option(
       '--salvage',
-      'With --from-state: read only the database tables and ignore the indexes, so that a file with a corrupt index can still be backed up. Damaged rows are listed, and copied as they are',
+      'With --from-state: read only the database tables and ignore the indexes, so that a file with a corrupt index can still be backed up. A row with one flipped bit is corrected. The content of other damaged rows is lost, and the copy then serves no guest until metadctl confirm-restore',
     )
     .action((destination: string, flags: BackupFlags, command: Command) =>
       withClient(

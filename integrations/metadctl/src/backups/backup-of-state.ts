@@ -2,7 +2,13 @@ import { createReadStream, existsSync, mkdirSync, readdirSync, rmSync, statSync 
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { readQuarantineCause, unlessFailed, withTemporaryCopy } from '@metad/cluster-api/internal';
-import { buildSnapshot, isFull, replayDirectory, type Survivor } from '@metad/kv-store/internal';
+import {
+  buildSnapshot,
+  isFull,
+  replayDirectory,
+  type SalvageFinding,
+  type Survivor,
+} from '@metad/kv-store/internal';
 import { CommandError, usageError } from '../framework/command-error.ts';
 import type { BackupSource } from './take-backup.ts';
 
@@ -26,16 +32,21 @@ export function stateFileSource(
           to,
           cluster: null,
           salvages,
-          onFault: ({ reason, key }) =>
-            warn(
-              key
-                ? `the backup may have a wrong value at ${JSON.stringify(key.join(' '))}: ${reason}`
-                : `${stateFile} is damaged: ${reason}`,
-            ),
+          onFinding: (finding) => warn(describeFinding(finding)),
         });
         return read(createReadStream(to));
       }),
   };
+}
+
+function describeFinding(finding: SalvageFinding): string {
+  if (finding.type === 'rowsMissing') return 'the sum of the checksums is wrong, so rows may be missing';
+  if (finding.type === 'held')
+    return 'the salvaged state serves no guest until you have written the lost rows again, and run metadctl confirm-restore';
+  const row = `the row ${JSON.stringify(finding.key.join(' '))} of the table ${finding.table}`;
+  return finding.type === 'corrected'
+    ? `corrected a flipped bit in ${row}`
+    : `${row} is damaged, and its content is lost`;
 }
 
 /** Creates backups from the state and the log of a stopped node, even if that node refuses to start. */

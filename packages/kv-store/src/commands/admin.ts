@@ -1,3 +1,5 @@
+import { UNVERSIONED_SETTING } from './state-content.ts';
+
 /** Removes the old values at and below a path of the data. A boot file is treated as `/nodes/HOST/cloud-init/FILE`. */
 export interface EraseCommand {
   readonly type: 'erase';
@@ -5,6 +7,12 @@ export interface EraseCommand {
 }
 
 export const ERASED_SETTING = 'erase/version';
+
+/**
+ * While this setting exists, the cluster serves no guest. A restore writes it, and so does a salvage that has lost rows.
+ * The confirmation removes it, which creates no version.
+ */
+export const HOLD_SETTING = `${UNVERSIONED_SETTING}unconfirmed-restore`;
 
 /**
  * Records the last backup: replaces `BACKUP_SETTING`, and creates no version. The state machine does not interpret the

@@ -97,6 +97,11 @@ export function isFull(error: unknown): error is StoreError & { readonly code: '
   return error instanceof StoreError && error.code === 'full';
 }
 
+/** Whether a read has found a damaged row or page. */
+export function isReadDamage(error: unknown): error is StoreError & { readonly damagedFile: string } {
+  return error instanceof StoreError && error.code === 'damaged' && error.damagedFile !== undefined;
+}
+
 export function isLocked(error: unknown): error is StoreError {
   return error instanceof StoreError && error.code === 'locked';
 }

@@ -1,10 +1,5 @@
 import { closeSync, fstatSync, fsyncSync, openSync } from 'node:fs';
 import Database from 'better-sqlite3';
-import {
-  type ChecksumFault,
-  findChecksumFaults,
-  resetChecksums,
-} from '../apply/checksums/checksum-faults.ts';
 import { STATE_FORMAT } from '../apply/tables/state-schema.ts';
 import { tablesInOldLayout } from '../apply/tables/table-layout.ts';
 import { closing } from '../files/closing.ts';
@@ -14,6 +9,7 @@ import { SCRATCH_PRAGMAS, setPragmas } from '../files/pragmas.ts';
 import { ownDefinitions, tablesOf } from '../files/schema.ts';
 import { namingFile, StoreError } from '../files/store-error.ts';
 import { checkSource, SOURCE_FORMAT } from './check-source.ts';
+import { allColumnsOf, type SalvageFinding, salvageTables } from './salvage.ts';
 import {
   type SnapshotManifest,
   type SnapshotOrigin,
@@ -33,15 +29,15 @@ export interface SnapshotPlan extends SnapshotOrigin {
    */
   readonly replaces?: boolean;
   /**
-   * Whether to read only the tables, so that a damaged index or definition does no harm. Damaged rows are copied as
-   * they are, and get new checksums.
+   * Whether to read only the tables, so that a damaged index or definition does no harm. Damaged rows are
+   * corrected or left out: see salvage.ts.
    */
   readonly salvages?: boolean;
   /**
    * Called for the damage that the checksums reveal in a salvage.
    * @internal
    */
-  readonly onFault?: (fault: ChecksumFault) => void;
+  readonly onFinding?: (finding: SalvageFinding) => void;
 }
 
 /**
@@ -102,7 +98,8 @@ const chunkRows = 500;
  * Copies all rows into tables that are created from this release's definitions, in the order of their keys. So the new
  * file has no free pages.
  */
-function copyState({ stateFile, to, salvages = false, onFault }: SnapshotPlan, rest: () => void): void {
+function copyState(plan: SnapshotPlan, rest: () => void): void {
+  const { stateFile, to, salvages = false, onFinding = () => undefined } = plan;
   // Created here, because SQLite would not make it private.
   const handle = openSync(to, 'wx', PRIVATE_FILE);
   const db = new Database(to);
@@ -121,39 +118,19 @@ function copyState({ stateFile, to, salvages = false, onFault }: SnapshotPlan, r
       const keptOld = tablesInOldLayout(db, 'source');
       const definitions = ownDefinitions(db, STATE_FORMAT, 'source');
       for (const [name, sql] of definitions) db.exec(keptOld.includes(name) ? `${sql}, WITHOUT ROWID` : sql);
-      for (const name of tablesOf(definitions)) {
-        if (salvages) namingFile(stateFile, () => salvageTable(db, name), SOURCE_FORMAT.advice);
-        else
+      const tables = tablesOf(definitions);
+      if (salvages) namingFile(stateFile, () => salvageTables(db, tables, onFinding), SOURCE_FORMAT.advice);
+      else
+        for (const name of tables)
           copyTable(db, name, () => {
             sync();
             rest();
           });
-      }
-      if (!salvages) return;
-      for (const fault of findChecksumFaults(db)) onFault?.(fault);
-      resetChecksums(db);
     })();
   } finally {
     db.close();
     closeSync(handle);
   }
-}
-
-/** The end of an INSERT that copies all rows of a table. It lists the columns, because a later release may add some. */
-function rowsOf(db: Database.Database, table: string): string {
-  const columns = db
-    .prepare("SELECT group_concat(name) FROM pragma_table_info(?, 'main')")
-    .pluck()
-    .get(table);
-  return `INTO main.${table} SELECT ${columns} FROM source.${table}`;
-}
-
-/**
- * Copies a table without using its index. A key may occur twice: if a write did not find its row in the damaged index,
- * it added a second one. That newer row comes later in the scan, and replaces the older one.
- */
-function salvageTable(db: Database.Database, table: string): void {
-  db.exec(`INSERT OR REPLACE ${rowsOf(db, table)} NOT INDEXED`);
 }
 
 /** Copies a table in chunks, in the order of its primary key. Every table has one. */
@@ -166,7 +143,7 @@ function copyTable(db: Database.Database, table: string, afterChunk: () => void)
   // Without the `+`, SQLite would search by the first column of the key only, and each chunk would take longer.
   const lastKey = key.map((name) => `+${name}`).join(', ');
   const last = `SELECT ${lastKey} FROM main.${table} ORDER BY ${key.map((name) => `${name} DESC`).join(', ')} LIMIT 1`;
-  const rows = `INSERT ${rowsOf(db, table)}`;
+  const rows = `INSERT INTO main.${table} SELECT ${allColumnsOf(db, table)} FROM source.${table}`;
   const first = db.prepare(`${rows} ORDER BY ${order} LIMIT ${chunkRows}`);
   const next = db.prepare(`${rows} WHERE (${order}) > (${last}) ORDER BY ${order} LIMIT ${chunkRows}`);
   let copied = first.run();

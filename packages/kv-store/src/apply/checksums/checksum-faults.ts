@@ -29,12 +29,12 @@ export function findChecksumDamage(db: Database.Database, schema = 'main'): stri
   return fault?.reason ?? null;
 }
 
-function sumOfChecksums(db: Database.Database, schema: string): number {
+export function sumOfChecksums(db: Database.Database, schema: string): number {
   const sumOf = (name: string) => db.prepare(`SELECT sum(checksum) FROM ${schema}.${name}`).pluck().get();
   return checksummedTables(db, schema).reduce((sum, { name }) => sum + Number(sumOf(name)), 0);
 }
 
-/** Declares the current rows of a salvaged state to be correct. The connection must not have a ChecksumWriter. */
+/** Declares the current rows to be correct. The connection must not have a ChecksumWriter. */
 export function resetChecksums(db: Database.Database): void {
   if (!hasChecksums(db)) return;
   defineFunctions(db);

@@ -1,16 +1,10 @@
 import { type Setting, writeOf } from '@metad/kv-store';
-import { type SettingsReader, UNVERSIONED_SETTING } from '@metad/kv-store/internal';
+import { HOLD_SETTING, type SettingsReader } from '@metad/kv-store/internal';
 import type { UnconfirmedRestore } from '../../client/cluster-status.ts';
 import { type Problem, unavailable } from '../../core/http/problem.ts';
 import type { Replica } from '../../core/replica.ts';
 import type { ChangeFeed } from '../../core/wait/change-feed.ts';
 import type { Clock } from '../../core/wait/deadlines.ts';
-
-/**
- * A restore writes this setting into the first state of the new cluster, and the confirmation removes it. The removal
- * creates no version.
- */
-const HOLD_SETTING = `${UNVERSIONED_SETTING}unconfirmed-restore`;
 
 export const CONFIRM_RESTORE = { type: 'setSettings', settings: [[HOLD_SETTING, '']] } as const;
 
@@ -60,7 +54,7 @@ interface HoldParts extends RestoreHoldOptions {
 export class RestoreHold {
   readonly #parts: HoldParts;
   readonly stop: () => void;
-  /** Only the first state of a cluster gets a hold, so the setting is not read again once it was found missing. */
+  /** Only the state with which a node starts has a hold, so the setting is not read again once it was found missing. */
   #isConfirmed = false;
   #isConfirming = false;
   #hasRefused = false;
