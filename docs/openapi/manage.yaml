@@ -3202,7 +3202,7 @@ components:
           description: Why the node can't sync its Raft log to disk
         state_locked:
           type: boolean
-          description: Whether another process holds the write lock of the node's state database, so that the node applies nothing
+          description: Whether the node applies nothing, because another process holds the write lock of its state database, or a write needs a damaged row
         blocked_wal_bytes:
           type: integer
           minimum: 0
@@ -4184,7 +4184,7 @@ components:
           description: Why the node can't sync its Raft log to disk
         state_locked:
           type: boolean
-          description: Whether another process holds the write lock of the node's state database, so that the node applies nothing
+          description: Whether the node applies nothing, because another process holds the write lock of its state database, or a write needs a damaged row
         blocked_wal_bytes:
           type: integer
           minimum: 0

@@ -254,7 +254,7 @@ export const FULL_DISK: MemberCheck = {
 };
 
 export function endTransactionRemedy(nodes: string): string {
-  return `end the transaction that another process, such as a sqlite3 shell, has open on the state database of ${nodes}. fuser -v DATA_DIR/state*.db lists the processes`;
+  return `end the transaction that another process, such as a sqlite3 shell, has open on the state database of ${nodes}. fuser -v DATA_DIR/state*.db lists the processes. If there is no such transaction, a write needs a damaged row: follow "A corrupt state" in docs/operations/incidents.md`;
 }
 
 const LOCKED_STATE: MemberCheck = {

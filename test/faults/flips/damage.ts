@@ -127,6 +127,19 @@ export function inFile(onPage: (tree: string) => void): Damage {
   };
 }
 
+/**
+ * Whether a flip has changed the header of a page, or a pointer to another page. No lookup can verify those. `intact` is
+ * a copy of the file from before the flip.
+ */
+export function isInPageLinks(intact: string, flip: string): boolean {
+  const [at = 0, number = 0] = /byte (\d+) of page (\d+)/.exec(flip)?.slice(1).map(Number) ?? [];
+  const [page] = query<Page>(intact, 'SELECT pageno, pagetype, ncell FROM dbstat WHERE pageno = ?', number);
+  if (page?.pagetype !== 'internal') return page?.pagetype === 'leaf' && at < 8;
+  const bytes = readPage(intact, number);
+  const cells = Array.from({ length: page.ncell }, (_, i) => bytes.readUInt16BE(12 + 2 * i));
+  return at < 12 || cells.some((cell) => at >= cell && at < cell + 4);
+}
+
 export const inHeader: Damage = (file, random) => {
   query(file, 'SELECT 1');
   return flip(file, 1, random.below(HEADER_BYTES), random.below(8));

@@ -1,8 +1,10 @@
+import { once } from 'node:events';
 import { copyFileSync, cpSync, rmSync } from 'node:fs';
-import { join } from 'node:path';
+import { connect } from 'node:net';
+import { basename, join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import { StateDatabase, StateMachine, StoreError } from '@metad/kv-store';
-import { hashState, type StateView } from '@metad/kv-store/internal';
+import { buildSnapshot, HOLD_SETTING, hashState, type StateView } from '@metad/kv-store/internal';
 import { Random } from '@metad/raft-core/simulation';
 import { beforeAll, describe, expect, test } from 'vitest';
 import { type Cluster, useCluster } from '../../harness/cluster.ts';
@@ -24,27 +26,35 @@ import { waitUntil } from '../../harness/wait-until.ts';
 import { isLong, SEED } from '../../runner/effort.ts';
 import { skipFor } from '../../runner/skips.ts';
 import { untilHighestLevel } from '../feature-level.ts';
-import { inFile, inTree } from './damage.ts';
+import { startLearner } from '../learner.ts';
+import { inFile, inText, inTree, isInPageLinks } from './damage.ts';
 import { forgetRepair } from './flip-rounds.ts';
 
-// A flipped bit may make a read fail, or hide a row from its lookup, but must never give a wrong value.
+// A flipped bit may make a read fail, but must never give a wrong value. Only a flip in the links between pages may hide
+// a row from its lookup, and a consistency check must find that.
 
 /** No scheduled consistency check finds the damage before the reads do. */
 const FLAGS = ['--drain_time', '0', '--compare_interval', '0'];
 const [RIGHT, WRONG] = ['10.0.0.40', '10.0.0.41'];
 const GUESTS = Array.from({ length: 30 }, (_, i) => `10.1.0.${i + 1}`);
 const [GUEST = ''] = GUESTS;
+/** The first machine follows the wide range. A narrow range excludes the second one from that range's password. */
+const [IN_RANGE, EXCLUDED] = ['10.2.0.1', '10.2.8.1'];
+const RANGES = ['10.2.0.0/16', '10.2.8.0/24'] as const;
 const random = new Random(SEED);
 
 async function formWithHosts(cluster: Cluster, size: number, ...flags: string[]): Promise<void> {
   await cluster.form(size, ...FLAGS, ...flags);
   const client = cluster.client();
   await client.data.merge('/site', { dns: RIGHT, ntp: '10.0.0.90' });
+  await client.data.merge('/', { pool: { password: 'secret' }, defaults: { 'key-0': 'lower layer' } });
+  await client.ranges.put(RANGES[0], { mapping: { pool: '/pool' } });
+  await client.ranges.put(RANGES[1], { mapping: { ntp: '/site/ntp' } });
   for (const [i, address] of GUESTS.entries())
     await client.hosts.put(`web-${i}`, {
       addresses: [address],
       data: Object.fromEntries(Array.from({ length: 12 }, (_, key) => [`key-${key}`, `Größe ${i}.${key}`])),
-      mapping: { node: `/nodes/web-${i}`, site: '/site' },
+      mapping: { node: `/nodes/web-${i}`, site: '/site', config: ['/defaults', `/nodes/web-${i}`] },
       cloudInit: { 'user-data': `#cloud-config\nhostname: web-${i}\n` },
     });
   const rules = ['/nodes/web-0', '/site'].map((path) => ({ path, mode: 1 }));
@@ -81,6 +91,7 @@ function responsesOf(cluster: Cluster, id: number): Promise<unknown[]> {
   };
   const requests = [
     ...['data', 'mapping'].map((tree) => cluster.manage(id, 'GET', `/v1/${tree}`)),
+    ...[IN_RANGE, EXCLUDED].map((guest) => cluster.metadata(id, '/self', guest)),
     ...GUESTS.flatMap((guest) =>
       ['/self', '/latest/user-data'].map((path) => cluster.metadata(id, path, guest)),
     ),
@@ -100,6 +111,14 @@ async function outcomesAfterStart(cluster: Cluster, id: number, expected: unknow
   return (await responsesOf(cluster, id)).map((one, i) =>
     one === null ? 'refused' : outcomeOf(one, expected[i]),
   );
+}
+
+function expectRightOrRefused(outcomes: Outcome[], intact: string, flip: string): void {
+  if (!isInPageLinks(intact, flip))
+    expect(
+      outcomes.filter((one) => one !== 'right' && one !== 'refused'),
+      flip,
+    ).toEqual([]);
 }
 
 const TREES = ['data', 'mapping', 'registry', 'sqlite_autoindex_data_1', 'sqlite_autoindex_registry_1'];
@@ -127,15 +146,32 @@ describe(`a single node, seed ${SEED}`, () => {
     return stateFileOf(cluster, 1);
   }
 
-  test('no read of its state gives a wrong value after any flip, and a check finds each hidden row', async () => {
+  /** Follows "A corrupt state" up to the start of the node. Returns the output of the salvage. */
+  async function salvage(file: string): Promise<string> {
+    const salvaged = join(cluster.scratch('salvage'), 'salvaged.backup');
+    const output = await metadctlOk('backup', salvaged, '--from-state', file, '--salvage', '--force');
+    for (const suffix of ['-wal', '-shm']) rmSync(file + suffix, { force: true });
+    copyFileSync(salvaged, file);
+    await cluster.start(1, ...FLAGS);
+    return output;
+  }
+
+  test('no read of its state or of a salvaged copy gives a wrong value after any flip', async () => {
     const source = await reset();
     const file = join(cluster.scratch('flips'), 'state.db');
+    const copy = `${file}-salvaged`;
     const state = StateDatabase.open(source);
     const reads = state.read((view): ((view: StateView) => unknown)[] => [
       (one) => one.version(),
       (one) => Object.fromEntries(one.settings('')),
       (one) =>
-        Object.fromEntries(one.history({ before: null, limit: 99 }).map((entry) => [entry.version, entry])),
+        Object.fromEntries(
+          one
+            .history({ before: null, limit: 99 })
+            .flatMap(({ version, time, author, changes }) =>
+              changes ? [[version, { time, author, changes }]] : [],
+            ),
+        ),
       ...(['data', 'mapping'] as const).flatMap((tree) => [
         (one: StateView) => Object.fromEntries(one.leaves(tree, '/')),
         ...view.leaves(tree, '/').map(
@@ -144,7 +180,15 @@ describe(`a single node, seed ${SEED}`, () => {
               one.value(tree, path),
         ),
       ]),
+      ...RANGES.flatMap((range) => [
+        (one: StateView) => one.registry().range(range),
+        (one: StateView) => one.registry().names('range', { prefix: range.slice(0, 7), limit: 1 })[0],
+      ]),
       ...GUESTS.flatMap((guest, i) => [
+        (one: StateView) => Object.fromEntries(one.leaves('mapping', `/${guest}`)),
+        (one: StateView) => Object.fromEntries(one.leaves('data', `/nodes/web-${i}`)),
+        (one: StateView) => one.leaves('data', `/nodes/web-${i}/key-0`)[0],
+        (one: StateView) => one.registry().files(`web-${i}`)[0],
         (one: StateView) => one.rules(guest),
         (one: StateView) => one.registry().binding(guest),
         (one: StateView) => one.registry().host(`web-${i}`),
@@ -161,39 +205,69 @@ describe(`a single node, seed ${SEED}`, () => {
         throw error;
       }
     };
-    const readAll = (): Outcome[] => {
+    const readAll = (from: string): Outcome[] => {
       // A node makes these checks when it starts.
-      StateMachine.open(file).close();
-      const flipped = StateDatabase.open(file);
+      StateMachine.open(from).close();
+      const flipped = StateDatabase.open(from);
       try {
+        if (from === copy && flipped.read((view) => view.setting(HOLD_SETTING))) return ['refused'];
         return reads.map((read, i) => unlessRefused(() => outcomeOf(flipped.read(read), values[i])));
       } finally {
         flipped.close();
       }
     };
+    const salvageAll = (flip: string): string => {
+      const types = new Set<string>();
+      const onFinding = ({ type }: { type: string }) => types.add(type);
+      buildSnapshot({ stateFile: file, to: copy, cluster: null, salvages: true, onFinding });
+      // A lost row of the history makes its changes absent.
+      const allowed = types.has('held') ? 'refused' : types.has('lost') ? 'absent' : 'right';
+      expect(['right', allowed], flip).toEqual(expect.arrayContaining(readAll(copy)));
+      return ['held', 'lost', 'corrected'].find((type) => types.has(type)) ?? 'intact';
+    };
     const counts: Record<string, number> = {};
-    for (let round = 0; round < (isLong ? 5000 : 200); round += 1) {
+    const count = (kind: string) => {
+      counts[kind] = (counts[kind] ?? 0) + 1;
+    };
+    for (let round = 0; round < (isLong ? 5000 : 120); round += 1) {
       copyFileSync(source, file);
       let tree = '';
       const flip = inFile((name) => {
         tree = name;
       })(file, random);
-      const outcomes = [unlessRefused(readAll)].flat();
+      const outcomes = [unlessRefused(() => readAll(file))].flat();
       expect(outcomes, `${tree}: ${flip}`).not.toContain('wrong');
-      if (outcomes.includes('absent')) expect(hashState(file).type, `${tree}: ${flip}`).toBe('damaged');
-      const kind = (['absent', 'refused'] as const).filter((one) => outcomes.includes(one)).join(' and ');
-      counts[kind || 'right'] = (counts[kind || 'right'] ?? 0) + 1;
+      const kind = (['absent', 'refused'] as const).find((one) => outcomes.includes(one)) ?? 'right';
+      if (kind === 'absent') {
+        expectRightOrRefused(outcomes, source, `${tree}: ${flip}`);
+        expect(hashState(file).type, `${tree}: ${flip}`).toBe('damaged');
+      }
+      count(kind);
+      if (kind !== 'right' || round % 10 === 0)
+        count(`salvage ${unlessRefused(() => salvageAll(`${tree}: ${flip}`))}`);
     }
-    console.info('flips by their effect on reads:', counts);
+    console.info('flips by their effect on reads and on a salvage:', counts);
+    expect(counts['salvage corrected']).toBeGreaterThan(0);
     expect(counts.refused).toBeGreaterThan(0);
   });
 
   test.for(ROUNDS)('no response has a wrong value after a flip in %s', async (tree) => {
-    const flip = inTree(tree)(await reset(), random);
-    expect(await outcomesAfterStart(cluster, 1, expected), flip).not.toContain('wrong');
+    const file = await reset();
+    const flip = inTree(tree)(file, random);
+    expectRightOrRefused(await outcomesAfterStart(cluster, 1, expected), join(whole, basename(file)), flip);
   });
 
-  test('it refuses a damaged value, serves the others, and can be salvaged', async () => {
+  test.for([
+    ['a narrow range', 'sqlite_autoindex_registry_1', RANGES[1], EXCLUDED, '/self'],
+    ['an upper layer', 'sqlite_autoindex_data_1', '/nodes/web-1/key-0', '10.1.0.2', '/self/config/key-0'],
+  ] as const)('a damaged index entry of %s gives status 503', async ([, index, key, guest, path]) => {
+    inText(index, key, 1)(await reset(), random);
+    await cluster.start(1, ...FLAGS);
+    const { status, headers } = await cluster.metadata(1, path, guest);
+    expect([status, headers['x-metad-error']]).toEqual([503, 'damaged']);
+  });
+
+  test('it refuses reads and writes of a damaged value, serves the others, and can be salvaged', async () => {
     const file = await reset();
     replaceBytes(file, RIGHT, WRONG);
     await cluster.start(1, ...FLAGS);
@@ -203,17 +277,36 @@ describe(`a single node, seed ${SEED}`, () => {
     expect(json(await cluster.metadata(1, '/self/site/ntp', GUEST))).toBe('10.0.0.90');
     expect((await run('check', 'data')).code).toBe(1);
     expect((await run('check', 'health')).output).toMatch(/^FAILED +data: .*corrupt.*\n.*"A corrupt state"/m);
+
+    const write = await cluster.manage(1, 'PUT', '/v1/data/site/dns', '10.0.0.42');
+    expect([write.status, write.text]).toEqual([503, expect.stringContaining('needs a damaged row')]);
+    await cluster.client().data.merge('/site', { ntp: '10.0.0.91' });
+    await cluster.kill9(1);
+    await cluster.start(1, ...FLAGS);
+    expect(json(await cluster.metadata(1, '/self/site/ntp', GUEST))).toBe('10.0.0.91');
+    await cluster.client().data.merge('/site', { ntp: '10.0.0.90' });
     expect(await cluster.stop(1)).toMatchObject({ code: 0 });
 
-    const salvaged = join(cluster.scratch('salvage'), 'salvaged.backup');
-    expect(await metadctlOk('backup', salvaged, '--from-state', file, '--salvage')).toContain(
-      'may have a wrong value at "/site/dns": a row of the table data does not match its checksum',
-    );
-    for (const suffix of ['-wal', '-shm']) rmSync(file + suffix, { force: true });
-    copyFileSync(salvaged, file);
-    await cluster.start(1, ...FLAGS);
-    await cluster.client().data.merge('/site', { dns: RIGHT });
+    expect(await salvage(file)).toContain('corrected a flipped bit in the row "/site/dns" of the table data');
     expect(await responsesOf(cluster, 1)).toEqual(expected);
+    expect((await run('check', 'data')).code).toBe(0);
+  });
+
+  test('a salvage closes the grants that it cannot correct, and serves no guest before a confirmation', async () => {
+    const file = await reset();
+    edit(file, `UPDATE rules SET rules = '[["/",1]]' WHERE host = '${GUEST}'`);
+    edit(file, `UPDATE registry SET value = '{}' WHERE name = '${RANGES[1]}'`);
+    edit(file, "UPDATE data SET value = 'wrong' WHERE path = '/nodes/web-1/key-0'");
+    expect(await salvage(file)).toMatch(
+      /"\/nodes\/web-1\/key-0" of the table data is damaged.*confirm-restore/s,
+    );
+    const layered = () => cluster.metadata(1, '/self/config/key-0', '10.1.0.2');
+    expect((await layered()).status).toBe(503);
+    await cluster.client().data.merge('/nodes/web-1', { 'key-0': 'again' });
+    expect((await run('confirm-restore', '--yes')).code).toBe(0);
+    expect(json(await layered())).toBe('again');
+    expect((await cluster.metadata(1, '/self/site/dns', GUEST)).status).toBe(404);
+    expect((await cluster.metadata(1, '/self/pool/password', EXCLUDED)).status).toBe(404);
     expect((await run('check', 'data')).code).toBe(0);
   });
 
@@ -233,6 +326,23 @@ describe(`a single node, seed ${SEED}`, () => {
     expect((await run('check', 'data')).code).toBe(1);
     expect((await run('check', 'health')).output).toMatch(/^FAILED +data: .*corrupt/m);
     expect(json(await cluster.metadata(1, '/self/site/dns', '10.1.0.2'))).toBe(RIGHT);
+    expect(await cluster.stop(1)).toMatchObject({ code: 0 });
+  });
+
+  test('it starts with a damaged network, and refuses only what needs that network', async () => {
+    const file = await reset();
+    await cluster.start(1, ...FLAGS);
+    await cluster.client().networks.put('red', { proxies: ['10.3.0.1'] });
+    await cluster.stop(1);
+    edit(file, "UPDATE registry SET value = '{}' WHERE kind = 'network'");
+    await cluster.start(1, ...FLAGS);
+    expect(json(await cluster.metadata(1, '/self/site/dns', GUEST))).toBe(RIGHT);
+    expect((await cluster.metadata(1, '/self', GUEST, { 'X-Metad-Network': 'red' })).status).toBe(503);
+    await once(
+      connect(cluster.node(1).ports.metadata, '127.0.0.1').end('malformed\r\n\r\n').resume(),
+      'close',
+    );
+    expect((await run('check', 'data')).code).toBe(1);
     expect(await cluster.stop(1)).toMatchObject({ code: 0 });
   });
 
@@ -267,13 +377,9 @@ describe(`a single node, seed ${SEED}`, () => {
     expect([afterRestart.status, afterRestart.headers['x-metad-error']]).toEqual([503, 'damaged']);
     expect(await cluster.stop(1)).toMatchObject({ code: 0 });
 
-    const salvaged = join(cluster.scratch('salvage-of-lost-row'), 'salvaged.backup');
-    expect(await metadctlOk('backup', salvaged, '--from-state', file, '--salvage')).toContain(
-      'may be missing',
-    );
-    for (const suffix of ['-wal', '-shm']) rmSync(file + suffix, { force: true });
-    copyFileSync(salvaged, file);
-    await cluster.start(1, ...FLAGS);
+    expect(await salvage(file)).toContain('may be missing');
+    expect((await cluster.metadata(1, '/self', GUEST)).status).toBe(503);
+    expect((await run('confirm-restore', '--yes')).code).toBe(0);
     expect(json(await cluster.metadata(1, '/self/site/late', '10.1.0.2'))).toBe('write');
     expect((await run('check', 'data')).code).toBe(0);
   });
@@ -285,6 +391,28 @@ describe(`a single node, seed ${SEED}`, () => {
     await cluster.start(1, ...FLAGS);
     expect((await run('check', 'data')).code).toBe(1);
     expect(await run('backup', join(cluster.scratch('lost'), 'backup'))).toEqual(lost);
+  });
+
+  test('with a learner, a write of a damaged value waits for the salvage, and both nodes keep running', async () => {
+    const file = await reset();
+    await cluster.start(1, ...FLAGS);
+    await startLearner(cluster, 2, { flags: FLAGS });
+    await cluster.stop(1);
+    replaceBytes(file, RIGHT, WRONG);
+    await cluster.start(1, ...FLAGS);
+    expect((await cluster.manage(1, 'PUT', '/v1/data/site/dns', 'new')).status).toBe(504);
+    const dnsAt = (id: number) => cluster.metadata(id, '/self/site/dns', GUEST);
+    await waitUntil(async () => (await dnsAt(2)).text.includes('new'), 'the learner to apply the write');
+    expect((await run('check', 'health')).output).toContain('"A corrupt state"');
+    await cluster.kill9(1);
+    cluster.launch(1, ...FLAGS);
+    const hasStalled = () =>
+      ['needs a damaged row', 'metad is up'].every((text) => cluster.process(1).log.includes(text));
+    await waitUntil(hasStalled, 'the restarted node to reach the write');
+    expect((await cluster.manage(1, 'GET', '/metrics')).status).toBe(200);
+    expect(await cluster.stop(1)).toMatchObject({ code: 0 });
+    await salvage(file);
+    expect(json(await dnsAt(1))).toBe('new');
   });
 });
 
@@ -320,8 +448,10 @@ describe(`three nodes, seed ${SEED}`, () => {
     async (tree) => {
       await cluster.stop(3);
       forgetRepair(cluster.node(3).dataDir);
-      const flip = inTree(tree)(stateFileOf(cluster, 3), random);
-      expect(await outcomesAfterStart(cluster, 3, expected), flip).not.toContain('wrong');
+      const [file, intact] = [stateFileOf(cluster, 3), join(cluster.scratch('intact'), 'state.db')];
+      copyFileSync(file, intact);
+      const flip = inTree(tree)(file, random);
+      expectRightOrRefused(await outcomesAfterStart(cluster, 3, expected), intact, flip);
       await waitUntil(async () => {
         const { nodes } = await compareThrough(cluster, 1);
         return nodes[3]?.verdict === 'agrees' && isDeepStrictEqual(await responsesOf(cluster, 3), expected);

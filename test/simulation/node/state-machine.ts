@@ -99,6 +99,11 @@ export class VirtualState {
     return applied;
   }
 
+  makeDurable(): void {
+    const { disk } = this.#options;
+    disk.durableState = disk.state;
+  }
+
   async makeDurableAsync(): Promise<void> {
     const { process, disk } = this.#options;
     const { state } = disk;

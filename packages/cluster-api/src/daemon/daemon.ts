@@ -1,5 +1,6 @@
 import { setTimeout } from 'node:timers/promises';
 import { Store } from '@metad/kv-store';
+import { isReadDamage } from '@metad/kv-store/internal';
 import { servingOf } from '@metad/metad-api/internal';
 import { voters } from '@metad/raft-core';
 import type { Logger } from 'pino';
@@ -11,7 +12,7 @@ import { withLearnerId } from '../invited-learners/learner-files.ts';
 import { takeSample } from '../node/consensus/sample.ts';
 import { ReserveFile } from '../node/disk/reserve-file.ts';
 import { startChecksumMigration } from '../node/integrity/checksum-migration.ts';
-import { isReadDamage, mayComeFrom, UnusableStateError } from '../node/integrity/errors.ts';
+import { mayComeFrom, UnusableStateError } from '../node/integrity/errors.ts';
 import { refuseQuarantined } from '../node/membership/data-directory.ts';
 import { IdentityError } from '../node/membership/identity.ts';
 import { metricsText } from '../node/metrics/metric-registry.ts';

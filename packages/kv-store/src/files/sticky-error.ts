@@ -1,4 +1,4 @@
-import { isFull, isLocked, namingFile, namingFileAsync } from './store-error.ts';
+import { isFull, isLocked, isReadDamage, namingFile, namingFileAsync } from './store-error.ts';
 
 /**
  * Keeps the first error of a file and throws it again on every later call. After a failed write neither SQLite's view
@@ -6,10 +6,13 @@ import { isFull, isLocked, namingFile, namingFileAsync } from './store-error.ts'
  */
 export class StickyError {
   readonly #file: string;
+  readonly #survivesDamage: boolean;
   #error: unknown = null;
 
-  constructor(file: string) {
+  /** With `survivesDamage`, an error about a damaged row or page is not kept, because the other rows remain usable. */
+  constructor(file: string, { survivesDamage = false } = {}) {
     this.#file = file;
+    this.#survivesDamage = survivesDamage;
   }
 
   get hasFailed(): boolean {
@@ -22,7 +25,7 @@ export class StickyError {
     try {
       return namingFile(this.#file, action);
     } catch (error) {
-      this.#error = error;
+      this.#keep(error);
       throw error;
     }
   }
@@ -36,7 +39,7 @@ export class StickyError {
     try {
       return namingFile(this.#file, transaction);
     } catch (error) {
-      if (!isFull(error) && !isLocked(error)) this.#error = error;
+      if (!isFull(error) && !isLocked(error)) this.#keep(error);
       throw error;
     }
   }
@@ -56,9 +59,13 @@ export class StickyError {
     try {
       return await namingFileAsync(this.#file, transaction);
     } catch (error) {
-      if (!isFull(error) && !isLocked(error)) this.#error ??= error;
+      if (!isFull(error) && !isLocked(error)) this.#keep(error);
       throw error;
     }
+  }
+
+  #keep(error: unknown): void {
+    if (!this.#survivesDamage || !isReadDamage(error)) this.#error ??= error;
   }
 
   /** Keeps an error that no caller is waiting for, so that the next call throws it. */

@@ -92,7 +92,7 @@ export class StateMachine {
     this.#file = file;
     this.findDeletedFile = watchDatabase(file);
     this.#isInWorker = isInWorker;
-    this.#error = new StickyError(file);
+    this.#error = new StickyError(file, { survivesDamage: true });
     this.#db = db;
     this.#batches = new BatchApplier(file, db, limits, () => this.beforeComparison !== null);
     this.#largeJobs = new LargeJobs(file, limits);
@@ -235,7 +235,7 @@ export class StateMachine {
   /**
    * Applies entries in one transaction. The first one must follow `applied`. Throws a StoreError that names the entry
    * if this release can't read its command or does not know its feature level: a node that skipped it would differ from
-   * the others. Throws `full` with nothing applied; the same entries can be applied again.
+   * the others. Throws `full`, or `damaged` for a damaged row, with nothing applied; the state remains usable.
    */
   apply(entries: readonly Entry[]): AppliedEntries {
     return this.#apply(entries, false);
@@ -427,7 +427,7 @@ export class StateMachine {
     try {
       result = this.#error.attempt(() => this.#batches.apply(entries, stopsAtLarge));
     } catch (error) {
-      if (isFull(error)) this.#batches.reload();
+      if (!this.#error.hasFailed && !isLocked(error)) this.#batches.reload();
       throw error;
     }
     if (!this.#isInWorker) this.checkpoints.runIfDue();

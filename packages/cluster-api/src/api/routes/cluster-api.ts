@@ -136,7 +136,7 @@ export class ClusterApi {
       onError: (err, requestId) => {
         if (err instanceof StoreError && !isFull(err)) {
           if (dataChecks.survives(err, 'other')) return;
-          // A node that no other voter can repair keeps serving its intact rows.
+          // A damaged copy, such as a snapshot, does not affect the state.
           if (err.code !== 'damaged') return onFault(err);
         }
         logger.error({ err, requestId }, 'a request on the cluster port failed');

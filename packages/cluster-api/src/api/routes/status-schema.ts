@@ -219,7 +219,7 @@ const TYPED = {
   state_locked: z
     .boolean()
     .describe(
-      "Whether another process holds the write lock of the node's state database, so that the node applies nothing",
+      'Whether the node applies nothing, because another process holds the write lock of its state database, or a write needs a damaged row',
     ),
   blocked_wal_bytes: COUNT.describe(
     "The size of the state database's write-ahead log while a long read transaction blocks its checkpoints; otherwise 0",

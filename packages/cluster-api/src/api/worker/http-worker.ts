@@ -1,7 +1,7 @@
 import type { RequestListener } from 'node:http';
 import { type MessagePort, workerData } from 'node:worker_threads';
 import { StateDatabase, StoreError } from '@metad/kv-store';
-import { isFull } from '@metad/kv-store/internal';
+import { isFull, isReadDamage } from '@metad/kv-store/internal';
 import { createMetadApps, type MetadApps } from '@metad/metad-api';
 import { type BudgetAccounts, budgetAccountAt, findServingProblem } from '@metad/metad-api/internal';
 import { cacheSizes } from '../../config/cache-sizes.ts';
@@ -9,7 +9,7 @@ import { gatewayAddressOf } from '../../config/manage-address.ts';
 import { metadSettings, type NodeConfig, staleAfterMs } from '../../config/node-config.ts';
 import type { TlsConfig } from '../../config/tls.ts';
 import { entryBytesLimit } from '../../config/wire-limits.ts';
-import { isReadDamage, mayComeFrom } from '../../node/integrity/errors.ts';
+import { mayComeFrom } from '../../node/integrity/errors.ts';
 import { auditLog } from '../../process/audit-log.ts';
 import { LoadMeter } from '../../process/load.ts';
 import { createLogger, type Logger, programOutput } from '../../process/logger.ts';

@@ -1,5 +1,5 @@
 import type { StoreError, WriteResult } from '@metad/kv-store';
-import { isFull } from '@metad/kv-store/internal';
+import { isFull, isReadDamage } from '@metad/kv-store/internal';
 import {
   assert,
   type Entry,
@@ -14,7 +14,8 @@ import type { Runtime } from '../../process/runtime.ts';
 import { partsUpToMarks } from '../checks/digest-check.ts';
 import type { WriteTrace } from '../metrics/write-trace.ts';
 import { CommitNotices } from './commit-notices.ts';
-import type { NodeStore, ReleaseNotes } from './node-options.ts';
+import type { NodeOptions, NodeStore, ReleaseNotes } from './node-options.ts';
+import { NEEDS_DAMAGED_ROW } from './node-state.ts';
 import type { Proposals } from './proposals.ts';
 import type { ReadBarriers } from './read-barriers.ts';
 import type { Storage } from './storage.ts';
@@ -33,6 +34,7 @@ export interface DriverOptions {
   /** Runs `finish` and then a turn of the loop, unless the node has stopped. */
   readonly resume: (finish: () => void) => void;
   readonly fail: (error: unknown) => void;
+  readonly survives?: NodeOptions['survives'];
 }
 
 /** The Ready that is being executed, and its progress. */
@@ -48,6 +50,8 @@ interface Turn {
    */
   stoppedAtLargeEntry: boolean;
 }
+
+const SKIPPED = { type: 'refused', error: { type: 'unreachable', message: NEEDS_DAMAGED_ROW } } as const;
 
 /** A step that waits for free space on the disk. */
 interface Blocked {
@@ -79,6 +83,8 @@ export class Driver {
   #largeState: NodeStore['state'] | null = null;
   /** The large entry that found the disk full. */
   #blockedLarge: Blocked | null = null;
+  /** The state in which the next entry needs a damaged row. It applies nothing more. */
+  #stalledState: NodeStore['state'] | null = null;
 
   constructor(options: DriverOptions) {
     this.#options = options;
@@ -111,9 +117,10 @@ export class Driver {
     return (this.#blocked ?? this.#blockedLarge)?.reason ?? null;
   }
 
-  /** Why entries wait for the state's write lock, which another process holds. null: they do not. */
+  /** See {@link NodeState.stateLock}. */
   get stateLock(): string | null {
-    return this.#options.store.state.writeLock?.fault ?? null;
+    const { state } = this.#options.store;
+    return state === this.#stalledState ? NEEDS_DAMAGED_ROW : (state.writeLock?.fault ?? null);
   }
 
   /** Retries the steps that found the disk full. */
@@ -278,8 +285,8 @@ export class Driver {
   }
 
   /** Applies a large entry in a thread. Meanwhile the node can lead, append and commit, but it applies nothing else. */
-  #applyLarge(entry: Entry): void {
-    const { raft, store, storage, trace, resume, fail } = this.#options;
+  #applyLarge(entry: Entry, isSkipped = false): void {
+    const { raft, store, storage, proposals, trace, resume, fail, survives } = this.#options;
     const { state } = store;
     this.#largeState = state;
     const finish = (results: readonly WriteResult[]) => {
@@ -287,18 +294,41 @@ export class Driver {
       if (store.state !== state) return;
       this.#largeState = null;
       trace.applied([entry]);
+      if (isSkipped) proposals.giveUp(entry.index, SKIPPED);
       this.#settle([entry], results);
       raft.finishApplying(entry.index);
+      if (!isSkipped) return;
+      // Neither a restart nor a later member may apply the entry. The call's response leaves only after this.
+      state.makeDurable();
+      raft.compacted(store.compact(entry.index));
     };
     storage.applyLarge(entry).then(
       (results) => this.whenIdle(() => resume(() => finish(results))),
       (error: unknown) => {
         if (store.state !== state) return;
         if (isFull(error))
-          this.#blockedLarge = { step: () => this.#applyLarge(entry), reason: error.message };
+          this.#blockedLarge = { step: () => this.#applyLarge(entry, isSkipped), reason: error.message };
+        else if (isReadDamage(error) && survives?.(error, 'other')) resume(() => this.#skipOrStall(entry));
         else fail(error);
       },
     );
+  }
+
+  /**
+   * Handles an entry that needs a damaged row, on a node that no other voter can repair. The node skips the entry if
+   * nobody can have seen its effect: there is no other member, and no earlier process has acknowledged it. Otherwise the
+   * entry waits for a salvage, and the node falls behind.
+   */
+  #skipOrStall(entry: Entry): void {
+    const { raft, store, proposals } = this.#options;
+    const { term, membership } = raft.place();
+    const isAlone = [membership, store.state.membership].every((one) => one.membership.nodes.size === 1);
+    if (isAlone && entry.term === term && entry.payload.type === 'command') {
+      this.#applyLarge({ ...entry, payload: { type: 'blank' } }, true);
+      return;
+    }
+    this.#stalledState = store.state;
+    proposals.giveUp(entry.index, { type: 'unknown', message: NEEDS_DAMAGED_ROW });
   }
 
   #settle(entries: readonly Entry[], results: readonly WriteResult[]): void {

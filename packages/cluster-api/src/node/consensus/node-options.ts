@@ -20,6 +20,7 @@ export interface NodeStore extends Pick<Store, 'initialState' | 'write' | 'compa
     | 'findRepeat'
     | 'applyUpToLarge'
     | 'applyLarge'
+    | 'makeDurable'
   > &
     Partial<Pick<StateMachine, 'writeLock'>>;
 }

@@ -39,7 +39,7 @@ export interface NodeState {
   readonly waitsFor: string | null;
   /** Why this node cannot store the leader's entries on its full disk. null: it can. */
   readonly lackOfSpace: string | null;
-  /** Describes the write lock by which another process keeps this node from applying entries. null: there is none. */
+  /** Why this node applies no entries: another process holds the write lock, or `NEEDS_DAMAGED_ROW`. null: it does. */
   readonly stateLock: string | null;
   /** Why this node has set its state aside. It votes and appends, but serves nothing until it is repaired. */
   readonly damage: string | null;
@@ -270,6 +270,8 @@ function describeChange(last: NodeState, next: NodeState): string {
 /** The messages for clients. */
 export const REMOVED = NOT_SERVING.removed;
 export const DAMAGED = NOT_SERVING.damaged;
+export const NEEDS_DAMAGED_ROW =
+  'a write needs a damaged row of the state database; follow "A corrupt state" in docs/operations/incidents.md';
 export const DAMAGED_IN_QUARANTINE = 'this node is damaged and in quarantine: ask another one';
 
 /** Returns why a running node cannot pass a read barrier, however long it waits, or null. */
@@ -281,6 +283,7 @@ export function findOutage(state: NodeState): string | null {
 /** Returns this node's own reason for a timeout, or null. It has no file name, because guests get it too. */
 export function findOwnDelay({ lackOfSpace, stateLock }: NodeState): string | null {
   if (lackOfSpace !== null) return 'this node is falling behind, because its disk is full';
+  if (stateLock === NEEDS_DAMAGED_ROW) return `this node is falling behind, because ${stateLock}`;
   return stateLock === null ? null : 'this node is falling behind, because its state database is locked';
 }
 

@@ -126,6 +126,12 @@ export class Proposals {
     }
   }
 
+  /** Ends the call of an entry that this node does not apply. */
+  giveUp(index: LogIndex, outcome: CallOutcome): void {
+    this.#entries.get(index)?.resolve(outcome);
+    this.#entries.delete(index);
+  }
+
   /** Fails the calls whose deadline has passed. Their entries may still be committed later. */
   expire(tick: number): void {
     this.#forwarded.expire(tick);

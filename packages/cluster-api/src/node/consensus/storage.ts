@@ -1,4 +1,5 @@
 import { type AppliedBatch, type AppliedEntries, StoreError, type WriteResult } from '@metad/kv-store';
+import { isReadDamage } from '@metad/kv-store/internal';
 import { type Entry, entryBytes, type Ready } from '@metad/raft-core';
 import type { Runtime } from '../../process/runtime.ts';
 import type { DiskAccess } from '../disk/disk-watch.ts';
@@ -103,7 +104,8 @@ export class Storage {
     try {
       applied = this.#disk.spendReserveOn(() => this.#store.state.applyUpToLarge(entries));
     } catch (error) {
-      if (this.#survives(error)) return [];
+      // After a damaged row, `applyLarge` applies the entries one at a time, and so finds the entry that needs the row.
+      if (this.#survives(error) || isReadDamage(error)) return [];
       throw error;
     }
     return this.#reportApplied(started, applied);

@@ -1,5 +1,5 @@
 import { type SnapshotManifest, type Store, StoreError } from '@metad/kv-store';
-import { RowHasher, type SnapshotStore } from '@metad/kv-store/internal';
+import { isReadDamage, RowHasher, type SnapshotStore } from '@metad/kv-store/internal';
 import type { Comparison, LastRepair } from '@metad/metad-api/client';
 import type { LogIndex, NodeId } from '@metad/raft-core';
 import type { PeerTransport } from '../../peers/transport.ts';
@@ -49,6 +49,7 @@ export class DataChecks {
   readonly #peers: ComparisonPeers;
   readonly #source: RepairSource;
   readonly #renewal: Renewal;
+  #hasLoggedDamage = false;
 
   constructor(options: DataChecksOptions) {
     const { runtime, node, store } = options;
@@ -142,7 +143,22 @@ export class DataChecks {
 
   /** See `NodeOptions.survives`. */
   survives(error: unknown, source: 'apply' | 'other'): boolean {
-    return this.repair.survives(error, source) || (source === 'other' && this.suspicion.take(error));
+    if (this.repair.survives(error, source)) return true;
+    return source === 'other' && (this.suspicion.take(error) || this.#toleratesDamage(error));
+  }
+
+  /** A node that no other voter can repair keeps serving its intact rows. Its next consistency check reports the damage. */
+  #toleratesDamage(error: unknown): boolean {
+    const { store, node, logger } = this.#options;
+    if (node.isStopped || !isReadDamage(error) || error.damagedFile !== store.stateFile) return false;
+    if (!this.#hasLoggedDamage)
+      logger.error(
+        { err: error },
+        'the state database is damaged, so the work that needs the damaged rows fails',
+      );
+    this.#hasLoggedDamage = true;
+    this.noteDoubt();
+    return true;
   }
 
   noteDoubt(): void {

@@ -6,11 +6,6 @@ export function mayComeFrom(stateFile: string, error: unknown): boolean {
   return !(error instanceof Error && 'syscall' in error);
 }
 
-/** Whether a read has found a damaged row or page. */
-export function isReadDamage(error: unknown): error is StoreError & { readonly damagedFile: string } {
-  return error instanceof StoreError && error.code === 'damaged' && error.damagedFile !== undefined;
-}
-
 /** The node has failed to start with its state. It can start without that state, and then repair itself. */
 export class UnusableStateError extends Error {
   override readonly name = 'UnusableStateError';

@@ -5,8 +5,7 @@ import Database from 'better-sqlite3';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { isLong } from '../../../../../test/runner/effort.ts';
 import { checksummedTables, hasChecksums } from '../../../src/apply/checksums/checksum-columns.ts';
-import type { ChecksumFault } from '../../../src/apply/checksums/checksum-faults.ts';
-import { prepareVerifiedReads } from '../../../src/apply/checksums/row-checksums.ts';
+import { checksumOf, prepareVerifiedReads } from '../../../src/apply/checksums/row-checksums.ts';
 import { STATE_LIMITS } from '../../../src/apply/command-applier.ts';
 import { type Command, type ContentCommand, writeOf } from '../../../src/commands/command.ts';
 import { ROW_CHECKSUMS_LEVEL } from '../../../src/commands/feature-level.ts';
@@ -95,6 +94,10 @@ test('the checksum of a row is part of the file format', () => {
   expect(query(file, 'SELECT checksum FROM data')).toBe(408759478);
 });
 
+test('short ASCII texts, which take a faster path, keep their checksums', () => {
+  expect(checksumOf(['/nodes/web-1', '', '\0~\x7f'])).toBe(1977223323);
+});
+
 test('the checksums cover every column that the nodes compare', () => {
   withDatabase(fullState(), (db) => {
     const covered = checksummedTables(db).filter(({ name }) => name !== 'state');
@@ -111,6 +114,7 @@ test.for<[damage: string, read: (view: StateView) => unknown]>([
   ["UPDATE data SET path = '/dnr'", (view) => view.leaves('data', '/')],
   ['UPDATE data SET hidden = 1', (view) => view.leaves('data', '/dns')],
   ['UPDATE data SET checksum = checksum + 1', (view) => [...view.eachValue('data')]],
+  ['UPDATE data SET checksum = NULL', (view) => view.leaves('data', '/dns')],
   ['UPDATE mapping SET hidden = 1', (view) => view.leaves('mapping', '/10.0.0.6')],
   ["UPDATE rules SET rules = replace(rules, '/dns', '/')", (view) => view.rules('10.0.0.6')],
   ["UPDATE registry SET value = replace(value, 'web', 'wdb')", (view) => view.registry().binding('10.0.0.5')],
@@ -195,7 +199,10 @@ test.for<[string, string, Command]>([
 ])('a write fails if it reads a damaged row and %s', ([, damage, command]) => {
   const file = fullState();
   edit(file, damage);
-  expect(() => applyCommands(open(file), command)).toThrow(expect.objectContaining(MISMATCH));
+  const state = open(file);
+  expect(() => applyCommands(state, command)).toThrow(expect.objectContaining(MISMATCH));
+  applyCommands(state, put('/other', 'new'));
+  expect(hashState(file)).toMatchObject({ type: 'damaged', hasAllRows: true });
 });
 
 test('a consistency check, a copy and a verification find a changed or a lost row of any table', () => {
@@ -231,19 +238,6 @@ test('later writes do not hide a lost row', () => {
   edit(file, "DELETE FROM data WHERE path = '/a/7'");
   applyCommands(open(file), { type: 'delete', tree: 'data', paths: ['/a'] }, put('/b/1', 'new'));
   expect(hashState(file)).toMatchObject({ reason: expect.stringContaining('rows may be missing') });
-});
-
-test('a salvage reports the damage, and its copy is usable', () => {
-  const [stateFile, to] = [fullState(), newFile()];
-  edit(stateFile, "UPDATE data SET value = '10.0.0.41'; DELETE FROM settings");
-  const faults: ChecksumFault[] = [];
-  buildSnapshot({ stateFile, to, cluster: null, salvages: true, onFault: (fault) => faults.push(fault) });
-  expect(faults).toEqual([
-    { reason: 'a row of the table data does not match its checksum', key: ['/dns'] },
-    { reason: 'the sum of its checksums is wrong, so rows may be missing' },
-  ]);
-  applyCommands(open(to), put('/dns', '10.0.0.40'));
-  expect(hashState(to).type).toBe('hashed');
 });
 
 test('a restore, also of the old layout, and a preview keep the checksums right', () => {

@@ -1,4 +1,4 @@
-import { isMacClient, networkNameOf, type StateView } from '@metad/kv-store/internal';
+import { isMacClient, isReadDamage, networkNameOf, type StateView } from '@metad/kv-store/internal';
 import { SESSION_MODES, UNSET_NETWORK } from '@metad/kv-store/internal/vm';
 import { PROFILE_NAME } from '@metad/kv-store/internal/vm/host-model';
 import { z } from 'zod';
@@ -121,6 +121,8 @@ export class Networks {
   readonly #proxies = new PrefixSet();
   /** Used instead of `#records` while the state has changes that the feed has not published yet. */
   readonly #whileAhead: RecordCache<Network | undefined>;
+  /** Set if a damaged row has left `#records` incomplete. `get` then reads the state, and fails only for that row. */
+  #damage: Error | null = null;
 
   constructor(feed: Feed) {
     this.#feed = feed;
@@ -130,11 +132,11 @@ export class Networks {
       changedBy: ['network'],
       load: readNetwork,
     });
-    this.#loadAll();
+    this.#noteDamage(() => this.#loadAll());
     feed.listen((changes) => {
       for (const change of changes) {
-        if (change.type === 'reset') this.#loadAll();
-        else if (change.type === 'network') this.#load(change.hosts);
+        if (change.type === 'reset') this.#noteDamage(() => this.#loadAll());
+        else if (change.type === 'network') this.#noteDamage(() => this.#load(change.hosts));
       }
     });
   }
@@ -144,32 +146,53 @@ export class Networks {
    * of every read. Inside a transaction, use `readNetwork`.
    */
   get(name: string): Network | undefined {
-    const feed = this.#feed;
-    return feed.version === feed.publishedVersion ? this.#records.get(name) : this.#whileAhead.get(name);
+    return this.#isCurrent ? this.#records.get(name) : this.#whileAhead.get(name);
   }
 
   get size(): number {
+    this.#assertComplete();
     return this.#records.size;
   }
 
   get neutron(): ReadonlySet<string> {
+    this.#assertComplete();
     return this.#neutron;
   }
 
   get enrolling(): [name: string, settings: Network][] {
+    this.#assertComplete();
     return [...this.#records].filter(([, { enroll }]) => enroll !== undefined);
   }
 
   /** False if no network has `holdUnregistered`, so that most reads need no further check. */
   get mayHold(): boolean {
-    return this.#holding.size > 0 || this.#feed.version !== this.#feed.publishedVersion;
+    return this.#holding.size > 0 || !this.#isCurrent;
   }
 
   hasProxy(peerAddress: string): boolean {
+    this.#assertComplete();
     return this.#proxies.covers(peerAddress);
   }
 
+  get #isCurrent(): boolean {
+    return this.#damage === null && this.#feed.version === this.#feed.publishedVersion;
+  }
+
+  #assertComplete(): void {
+    if (this.#damage !== null) throw this.#damage;
+  }
+
+  #noteDamage(load: () => void): void {
+    try {
+      load();
+    } catch (error) {
+      if (!isReadDamage(error)) throw error;
+      this.#damage = error;
+    }
+  }
+
   #loadAll(): void {
+    this.#damage = null;
     const stored = this.#feed.read((view) =>
       view.registry().names('network', { limit: Number.MAX_SAFE_INTEGER }),
     );
