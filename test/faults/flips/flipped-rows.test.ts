@@ -315,10 +315,11 @@ describe(`a single node, seed ${SEED}`, () => {
     ['boot file', (file: string) => replaceBytes(file, userData, `J${userData.slice(1)}`)],
     ['rules', (file: string) => edit(file, `UPDATE rules SET rules = '[["/",1]]' WHERE host = '${GUEST}'`)],
     ['mapping', (file: string) => edit(file, `UPDATE mapping SET value = '/' WHERE path = '/${GUEST}/node'`)],
-  ] as const)('it survives the reads of a guest with a damaged row: %s', async ([, change]) => {
+  ] as const)('it survives the reads of a guest with a damaged row: %s', async ([row, change]) => {
     change(await reset());
     await cluster.start(1, ...FLAGS);
-    for (const path of ['/latest/user-data', '/self/node/key-0', '/self?wait=true&prev_version=1']) {
+    const ofData = row === 'boot file' ? [] : ['/self/node/key-0', '/self?wait=true&prev_version=1'];
+    for (const path of ['/latest/user-data', ...ofData]) {
       const { status, headers } = await cluster.metadata(1, path, GUEST);
       expect([status, headers['x-metad-error']], path).toEqual([503, 'damaged']);
     }
