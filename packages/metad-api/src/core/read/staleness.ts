@@ -132,7 +132,7 @@ export class Staleness {
     const { promise, resolve } = Promise.withResolvers<boolean>();
     this.#confirmations.add({ begunAt: this.now(), needs, resolve });
     if (this.#openProbes === 0) void this.#probe();
-    if (this.#openReleaseProbes === 0) void this.#probeReleases();
+    if (needs === 'releases' && this.#openReleaseProbes === 0) void this.#probeReleases();
     return await promise;
   }
 

@@ -5,6 +5,7 @@ import { type AddressInfo, connect } from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { beforeEach, expect, onTestFinished, test, vi } from 'vitest';
 import { StreamExchange } from '../../../src/vm/gateways/requests/stream-exchange.ts';
+import { NIC_HEADER } from '../../../src/vm/records/gateway-protocol.ts';
 import { listening } from '../../support/listening.ts';
 import { TestNode } from '../../support/test-node.ts';
 
@@ -28,7 +29,7 @@ async function stall(listener: http.RequestListener, path: string, accept = '*/*
   socket.pause().write(`GET ${path} HTTP/1.1\r\nHost: localhost\r\nAccept: ${accept}\r\n\r\n`);
 }
 
-async function stallHttp2({ apps }: TestNode) {
+async function stallHttp2({ apps }: TestNode, guestHeaders = {}) {
   const server = http2.createServer().listen(0, '127.0.0.1');
   await once(server, 'listening');
   const [connected, { port }] = [once(server, 'connection'), server.address() as AddressInfo];
@@ -40,13 +41,17 @@ async function stallHttp2({ apps }: TestNode) {
     apps.metadata(Object.assign(exchange, { gatewayKey: undefined }), exchange);
   });
   // Other traffic on the connection is no progress of this stream.
-  const traffic = () => void (session.destroyed || session.ping(() => setTimeout(traffic, 50)));
+  const traffic = (): void => {
+    if (session.destroyed) return;
+    const read = session.request({ ':path': '/favicon.ico' }).on('error', () => undefined);
+    read.resume().on('close', () => setTimeout(traffic, 50));
+  };
   traffic();
   onTestFinished(() => {
     session.destroy();
     server.close();
   });
-  session.request({ ':path': '/big' }).on('error', () => undefined);
+  session.request({ ':path': '/big', ...guestHeaders }).on('error', () => undefined);
 }
 
 beforeEach(() => {
@@ -59,6 +64,7 @@ const STALLS: Record<string, (node: TestNode) => Promise<void>> = {
   stream: ({ apps }) => stall(apps.metadataListener, '/big', EVENTS.accept),
   'manage port': ({ apps }) => stall(apps.manage.listener, '/v1/data/big'),
   'HTTP/2': stallHttp2,
+  'a guest behind a gateway': (node) => stallHttp2(node, { [NIC_HEADER]: '52:54:00:00:00:01' }),
 };
 
 test('a stalled client is disconnected early when other clients need its memory', async () => {
@@ -69,7 +75,7 @@ test('a stalled client is disconnected early when other clients need its memory'
     await vi.waitFor(() => expect(used(), name).toBeGreaterThan(11 * MB), 10_000);
     await node.write('PUT', '/v1/data/big/0', 'y'.repeat(MB));
     expect((await node.metadata('/big?pretty=true', { client: HEALTHY })).status, name).toBe(503);
-    expect(onRequest).toHaveBeenLastCalledWith(expect.objectContaining({ status: 503, isShed: true }));
+    expect(onRequest).toHaveBeenCalledWith(expect.objectContaining({ status: 503, isShed: true }));
   }
   for (const { name, node, used } of cases) {
     // Half a minute is not enough for the limit that applies while memory is plentiful.
