@@ -49,8 +49,4 @@ export class Groups<K, T extends object> {
   delete(key: K, item: T): void {
     if (withoutItem(this.#groups.get(key) ?? null, item) === null) this.#groups.delete(key);
   }
-
-  clear(): void {
-    this.#groups.clear();
-  }
 }

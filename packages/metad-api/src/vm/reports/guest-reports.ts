@@ -17,7 +17,6 @@ import {
 import { readBody } from '../../core/http/read-body.ts';
 import type { Transfers } from '../../core/http/transfers.ts';
 import type { PendingResponse } from '../../core/metadata/pending-response.ts';
-import { RateLimiter } from '../../core/metadata/rate-limiter.ts';
 import { asSecret, type RouteResult } from '../../core/metadata/request-kinds.ts';
 import type { Freshness } from '../../core/read/freshness.ts';
 import type { Replica } from '../../core/replica.ts';
@@ -25,6 +24,7 @@ import type { Caller } from '../../core/view/caller.ts';
 import type { ChangeFeed } from '../../core/wait/change-feed.ts';
 import type { Clock } from '../../core/wait/deadlines.ts';
 import type { Callers } from '../callers/callers.ts';
+import { RateLimiter } from '../callers/rate-limiter.ts';
 import type { Networks } from '../networks/networks.ts';
 import {
   MAX_BOOT_BYTES,

@@ -13,8 +13,8 @@ import type { BudgetAccount } from '../../../core/http/budget.ts';
 import { gatewayKeyOf } from '../../../core/http/connection-key.ts';
 import { REQUEST_ID_HEADER } from '../../../core/http/headers.ts';
 import { NodeSink, sendBody } from '../../../core/http/node-http.ts';
-import { paced, UNPACED_BYTES } from '../../../core/http/paced-stream.ts';
 import { DRAINING_HEADER, NIC_HEADER } from '../../records/gateway-protocol.ts';
+import { paced, UNPACED_BYTES } from './paced-stream.ts';
 
 /** One request on the HTTP/2 connection of a gateway. */
 export interface GatewayStream {

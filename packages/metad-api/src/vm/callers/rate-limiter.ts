@@ -1,5 +1,5 @@
-import { BoundedCache } from '../bounded-cache.ts';
-import type { Clock } from '../wait/deadlines.ts';
+import { BoundedCache } from '../../core/bounded-cache.ts';
+import type { Clock } from '../../core/wait/deadlines.ts';
 
 const MAX_TRACKED_HOSTS = 10_000;
 
