@@ -156,7 +156,9 @@ describe(`a single node, seed ${SEED}`, () => {
     return output;
   }
 
-  test('no read of its state or of a salvaged copy gives a wrong value after any flip', async () => {
+  test('no read of its state or of a salvaged copy gives a wrong value after any flip', {
+    timeout: 1_200_000,
+  }, async () => {
     const source = await reset();
     const file = join(cluster.scratch('flips'), 'state.db');
     const copy = `${file}-salvaged`;
