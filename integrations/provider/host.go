@@ -61,9 +61,9 @@ var hostSchema = schema.Schema{
 			Optional: true, ElementType: types.SetType{ElemType: types.StringType},
 			Description: `For each path in the host's rules, mapping or profiles, the other tenants whose data the host may see there. "*" stands for every tenant. If omitted, the provider does not manage them`,
 		},
-		"mapping":  mappingAttribute,
-		"rules":    rulesAttribute,
-		"session":  schema.StringAttribute{Optional: true, Description: `Whether the host must send session tokens: "off", "reported" (reads without a token are served, but recorded) or "required". Default: the network's setting`},
+		"mapping": mappingAttribute,
+		"rules":   rulesAttribute,
+		"session": schema.StringAttribute{Optional: true, Description: `Whether the host must send session tokens: "off", "reported" (reads without a token are served, but recorded) or "required". Default: the network's setting`},
 		"identity": schema.SingleNestedAttribute{
 			Optional: true, Description: "Allows the host to request identity tokens (JWTs that identify it to other services)",
 			Attributes: map[string]schema.Attribute{
