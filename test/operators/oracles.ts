@@ -124,7 +124,8 @@ export class Secrets {
         const owner = this.#owners.get(secret);
         if (owner === undefined) continue;
         const places = [
-          networkOf(address),
+          // Only tenants keep hosts apart. A host that enters another network causes a warning.
+          ...(reader?.id === owner.id ? [networkOf(address)] : []),
           ...(reader?.tenant && owner.tenant ? [`tenant ${reader.tenant}`] : []),
         ];
         const silent = places.filter(

@@ -281,7 +281,6 @@ test('an edit of many hosts gives each warning on tenants once', async () => {
     ),
   ).toEqual([
     `the host "h10" exists (network default, tenant "red"); this lets the tenant "blue" read its data and boot files; ${others}`,
-    `"h10" has the tenant "blue", but reads the profile "web" of the tenant "red"; ${others}`,
   ]);
 });
 

@@ -89,7 +89,7 @@ class Model {
     if (code === 0 && host !== undefined && /SECRET|FILES/.test(command) && !subject.startsWith('/roles'))
       this.#secrets.add(secret, host);
     if (verb === 'put') this.#paths.set(secret, subject);
-    if (code === 0 && verb === 'undo' && line.includes('--expose')) this.#secrets.noteExposure();
+    if (code === 0 && /--expose|--take-data/.test(line)) this.#secrets.noteExposure();
     this.#secrets.noteChanges(changes);
     if (code === 0 && host !== undefined && line.includes('--forbid'))
       this.#restrictions.noteForbid(sight, host, name === host.name ? null : name);

@@ -133,7 +133,11 @@ test('a restore that reverts no change of a tenant refuses no VM, even if a mark
 
 test('the longest tenant fits into a mark, and a malformed mark is replaced', async () => {
   const { cluster, marks, read } = await openSite();
-  await cluster.write('PATCH', '/v1/hosts/db', { tenant: '\u{1f3e0}'.repeat(255), takeData: true });
+  await cluster.write('PATCH', '/v1/hosts/db', {
+    tenant: '\u{1f3e0}'.repeat(255),
+    takeData: true,
+    cloudInit: { 'user-data': 'red' },
+  });
   for (const mark of [':', 'x', '-5', '9'.repeat(400)]) {
     marks.set(COPY, mark);
     expect(await read(COPY)).toEqual(['red']);

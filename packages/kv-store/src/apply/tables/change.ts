@@ -88,6 +88,9 @@ export interface ChangedRows {
   } | null;
 }
 
+/** The branches that a write gives another tenant, with their tenants before and after it. */
+export type Handovers = ReadonlyMap<string, readonly [before: string, after: string]>;
+
 /** What the operations of one write have changed. */
 export interface ContentChange extends ChangedRows {
   /** Whether an undo has moved rows back with their old versions, so that `Position.versionFloor` must rise. */
@@ -95,8 +98,8 @@ export interface ContentChange extends ChangedRows {
   /** The branch that contains all data that an undo has restored. */
   readonly restoredBranch?: string | null;
   readonly owners?: OwnerChanges | undefined;
-  /** The earlier tenant of each branch that has another one now. Absent if the write has run no code for tenants. */
-  readonly handovers?: ReadonlyMap<string, string>;
+  /** Absent if the write has run no code for tenants. */
+  readonly handovers?: Handovers;
 }
 
 /** Returns one Change for each kind of changed rows. */

@@ -54,6 +54,8 @@ export function includesTenant(exposed: readonly string[] | undefined, tenant: s
 export class Tenants {
   readonly #read: RecordReader;
   readonly #networks = new Map<string, string>();
+  /** The record that was parsed last, because the questions about one host follow each other. */
+  #last: { readonly text: string | null; readonly owner: OwnerRecord | null } = { text: null, owner: null };
 
   constructor(read: RecordReader) {
     this.#read = read;
@@ -94,12 +96,12 @@ export class Tenants {
   }
 
   owner(branch: string): OwnerRecord | null {
-    return JSON.parse(this.#read(...recordOfBranch(branch)) ?? 'null');
+    return this.#parsed(this.#read(...recordOfBranch(branch)));
   }
 
   /** A host that exists only because of a mapping is not a reader, because anybody can map any name. */
   registered(name: string): HostRecord | null {
-    const host: HostRecord | null = JSON.parse(this.#read('host', name) ?? 'null');
+    const host = this.#parsed(this.#read('host', name)) as HostRecord | null;
     return host?.isRegistered ? host : null;
   }
 
@@ -116,6 +118,11 @@ export class Tenants {
         tenant === '' || tenant === this.ofReader(name) || includesTenant(this.exposedTo(name)[path], tenant)
       );
     });
+  }
+
+  #parsed(text: string | null): OwnerRecord | null {
+    if (text !== this.#last.text) this.#last = { text, owner: JSON.parse(text ?? 'null') };
+    return this.#last.owner;
   }
 
   #ofOwner(branch: string, owner: OwnerRecord | null): string {

@@ -82,12 +82,13 @@ export class TenantApplier {
     for (const branch of handovers?.keys() ?? []) byBranch.getOrInsert(branch, new Map());
     this.#records.discard();
     for (const [branch, leaves] of byBranch) {
-      const tenant = branch === null ? '' : tenants.ofBranch(branch);
-      const was = branch === null ? undefined : handovers?.get(branch);
+      const [was, tenant] =
+        branch === null ? [undefined, ''] : (handovers?.get(branch) ?? [undefined, tenants.ofBranch(branch)]);
       if (branch === null || was === undefined) {
         for (const [leaf, hasAppeared] of leaves) present.add(tenant, leaf, hasAppeared);
         // A name is free again once the data that its record has left are deleted.
-        if (branch !== null && tenant !== '' && tenants.owner(branch) === null && !this.#rows.hasData(branch))
+        const mayBeEmpty = branch !== null && tenant !== '' && !leaves.values().some(Boolean);
+        if (mayBeEmpty && tenants.owner(branch) === null && !this.#rows.hasData(branch))
           this.#records.record('tenant', branch, null);
         continue;
       }

@@ -1,3 +1,4 @@
+import type { Handovers } from '../../apply/tables/change.ts';
 import { networkNameOf } from '../../commands/client.ts';
 import type { Grant } from '../../commands/grant.ts';
 import { dataPathOf } from '../commands/registry.ts';
@@ -9,8 +10,8 @@ const ALL = { limit: Number.MAX_SAFE_INTEGER };
 
 /** What a write has changed about tenants. */
 export interface TenantChanges {
-  /** The earlier tenant of each branch that has another one now. */
-  readonly handovers: ReadonlyMap<string, string>;
+  /** The branches that have another tenant now. */
+  readonly handovers: Handovers;
   /** The clients, and the networks of the ranges, that may see other tenants' data than before. */
   readonly regranted: readonly string[];
   readonly networks: readonly string[];
@@ -80,7 +81,7 @@ export class TenantEdits {
   /** Call it after the rows are written and the hosts have followed their mappings. `clients` have changed grants. */
   finish(clients: readonly string[]): TenantChanges {
     const { records, rows } = this.hosts;
-    const handovers = new Map<string, string>();
+    const handovers = new Map<string, readonly [string, string]>();
     const [regranted, networks]: [string[], string[]] = [[], []];
     for (const branch of this.affectedBranches()) {
       const [was, owner] = [this.before.ofBranch(branch), this.after.owner(branch)];
@@ -89,7 +90,7 @@ export class TenantEdits {
         this.decide(branch, (isOwned ? !owner.tenant : rows.hasData(branch)) ? was : '');
       const tenant = this.after.ofBranch(branch);
       if (tenant !== '') this.#index(branch.slice(0, branch.lastIndexOf('/')), tenant);
-      if (tenant !== was) handovers.set(branch, was);
+      if (tenant !== was) handovers.set(branch, [was, tenant]);
       const earlier = this.before.owner(branch);
       // The addresses of an unregistered host read as their network, whatever the tenant of its data is.
       if (earlier !== null && (tenant !== was || earlier.isRegistered === false))

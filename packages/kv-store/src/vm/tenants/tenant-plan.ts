@@ -10,7 +10,7 @@ import {
   recordOfBranch,
 } from '../commands/tenants.ts';
 import { replacesData } from '../hosts/tenant-data.ts';
-import { exposureText } from './readers.ts';
+import { exposureText, type Readers } from './readers.ts';
 import type { TenantEdits } from './tenant-edits.ts';
 
 /**
@@ -65,7 +65,7 @@ export class TenantPlan {
       hosts.records.record('exposure', reader, exposureText(one.exposed));
       listed.add(reader);
     }
-    const readers = new Set(this.#operations.flatMap(grantedBy).map((name) => after.readerOf(name)));
+    const readers = new Set(this.#operations.flatMap((one) => grantedBy(one, after)));
     for (const reader of readers.difference(listed)) {
       const conflict = this.#planGrant(reader, branches);
       if (conflict !== null) return conflict;
@@ -170,10 +170,13 @@ function crossing(cause: HostConflict['cause'], reader: string, details: Crossin
   return { cause, host: reader, address: JSON.stringify(details) };
 }
 
-/** The hosts, addresses and ranges whose grants an operation may widen. */
-function grantedBy(one: ContentCommand): readonly string[] {
+/** The readers whose grants an operation may widen. */
+function grantedBy(one: ContentCommand, readers: Readers): readonly string[] {
+  const ofClients = (clients: readonly string[]) => clients.map((client) => readers.readerOf(client));
   if (one.type === 'putHost' || one.type === 'setRange' || one.type === 'setNextGrant') return [one.name];
-  if (one.type === 'setRules') return one.rules.map(([client]) => client);
-  if (one.type === 'deleteRules') return one.hosts;
-  return 'leaves' in one && one.tree === 'mapping' ? one.leaves.map(([path]) => clientAt(path)) : [];
+  if (one.type === 'setRules') return ofClients(one.rules.map(([client]) => client));
+  if (one.type === 'deleteRules') return ofClients(one.hosts);
+  return 'leaves' in one && one.tree === 'mapping'
+    ? ofClients(one.leaves.map(([path]) => clientAt(path)))
+    : [];
 }

@@ -49,10 +49,15 @@ export class TenantUndo {
       const tenants = new Set([...(hasOlder ? [then] : []), ...(hasNewer ? [now] : [])]);
       const [tenant = planned] = tenants;
       // Data without a record keep their tenant. So does a host that the undo leaves behind.
-      const isLeftBehind = tenant === now && !owner?.tenant && hosts.records.get(kind, name) === row?.value;
+      const isUntouched = hosts.records.get(kind, name) === row?.value;
+      const isLeftBehind = tenant === now && !owner?.tenant && isUntouched;
       const isKept = tenants.size <= 1 && (tenant === planned || owner === null || isLeftBehind);
-      if (!isKept) passed ??= branch;
-      edits.decide(branch, isKept ? tenant : planned);
+      if (isKept) edits.decide(branch, tenant);
+      else {
+        passed ??= branch;
+        // With `exposes`, a later host gets the restored data, but not their tenant.
+        edits.decide(branch, isUntouched ? now : planned);
+      }
     }
     return passed;
   }

@@ -100,6 +100,17 @@ test('an undo returns data to their tenant, or is refused', async () => {
   await refused(412, /db/, 'POST /v1/undo', { version: handover.version });
 });
 
+test('an undo that exposes left data to a later host does not give it their tenant', async () => {
+  const { must, refused, get } = await open();
+  await must('PUT /v1/hosts/db', DB);
+  await must('DELETE /v1/hosts/db');
+  const { version } = await must('DELETE /v1/data/nodes/db');
+  await must('PUT /v1/hosts/db', { addresses: [BLUE] });
+  await refused(412, /expose/, 'POST /v1/undo', { version });
+  await must('POST /v1/undo', { version, expose: true });
+  expect(await get(`/v1/explain?ip=${BLUE}`)).toMatchObject({ tenant: 'blue' });
+});
+
 test('previews and rollouts leave out a reader from which the data are hidden', async () => {
   const { must, get, watch } = await open();
   await watch({ peer: '/nodes/db' });
