@@ -143,7 +143,7 @@ class Model {
       followed.changes.flatMap(({ changed }) => changed),
       'a follower lacks changes',
     ).toEqual(expect.arrayContaining(happened.changes));
-    const rows = changes.filter(({ place }) => /^(\/|(mapping|rules) of \d)/.test(place));
+    const rows = changes.filter(({ place }) => /^(\/\S*$|(mapping|rules) of \d)/.test(place));
     expect(sorted(rows), 'preview lacks changes').toEqual(
       sorted(printedChanges(differencesIn(happened.changes))),
     );

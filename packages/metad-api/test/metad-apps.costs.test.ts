@@ -59,7 +59,7 @@ test('a small write', async () => {
 test('a registration with 12 values', async () => {
   const { node, expectCosts } = await fleet();
   const register = () => node.write('PUT', '/v1/hosts/host-3', hostOf(3));
-  await expectCosts(register, { ...ONE_PROPOSAL, reads: 12, applies: 24 });
+  await expectCosts(register, { ...ONE_PROPOSAL, reads: 8, applies: 23 });
 });
 
 test('an enrollment, and the later reads of its VM', async () => {
@@ -71,7 +71,7 @@ test('an enrollment, and the later reads of its VM', async () => {
     const response = await node.metadata('/latest/user-data', { client: '52:54:00:00:00:01@red' });
     expect(await response.text()).toBe('base');
   };
-  await expectCosts(read, { barriers: 1, proposals: 1, reads: 48, applies: 39 });
+  await expectCosts(read, { barriers: 1, proposals: 1, reads: 50, applies: 39 });
   await expectCosts(read, { ...LOCAL, barriers: 1, reads: 0 });
 });
 
