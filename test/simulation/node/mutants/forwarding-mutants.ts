@@ -74,7 +74,7 @@ export const FORWARDING_MUTANTS: readonly NodeMutant[] = [
     story: 'A write counts as lost, although a snapshot may have hidden its entry.',
     file: 'consensus/forwarded-writes.ts',
     edits: [{ from: ' && !write.mayBeSkipped) write.end(lost);', to: ') write.end(lost);' }],
-    seed: 4,
+    seed: 7,
   },
   {
     name: 'same-tags-after-restart',

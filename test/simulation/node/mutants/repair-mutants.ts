@@ -46,7 +46,7 @@ export const REPAIR_MUTANTS: readonly NodeMutant[] = [
       'A node says nothing about a comparison that it has skipped. The next one waits for it, and so does a snapshot.',
     file: 'integrity/comparisons.ts',
     edits: [{ from: 'this.#reportIfMissed();', to: '' }],
-    seed: 67,
+    seed: 77,
   },
   {
     name: 'repair-bypasses-log',

@@ -16,14 +16,14 @@ export const SLOWNESS_MUTANTS: readonly NodeMutant[] = [
     story: 'A node starts the next election while its disk still syncs the vote of the last one.',
     file: `${CORE}/follower.ts`,
     edits: [{ from: 'if (isSyncingVote(state)) return;', to: '' }],
-    seed: 7,
+    seed: 3,
   },
   {
     name: 'rivals-depose-winner',
     story: 'Two candidates with slow disks start the next term before the deciding vote arrives.',
     file: `${CORE}/raft.ts`,
     edits: [{ from: 'if (isSyncingVote(state)) awaitSlowVoters(state);', to: '' }],
-    seed: 7,
+    seed: 10,
   },
   {
     name: 'silent-during-slow-sync',
