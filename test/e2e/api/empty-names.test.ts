@@ -158,6 +158,7 @@ test('an empty name at the top deletes nothing, and a harmless final slash is ac
     ['DELETE', '/v1/mapping/', undefined, 400],
     ['POST', '/v1/mapping/', {}, 400],
     ['POST', '/v1/erase', { path: '/a/' }, 400],
+    ['PUT', `/v1/exposures/${GUEST}`, { paths: { '/a/': ['red'] } }, 400],
     ['POST', '/v1/leases/locks/', { ttl: 10 }, 400],
     ['PUT', '/v1/data/', { 'https://example.com/': '1' }, 200],
     ['PUT', '//v1/data/c/', { d: '1' }, 200],

@@ -1,6 +1,6 @@
 import { createRoute } from '@hono/zod-openapi';
 import type { ContentCommand } from '@metad/kv-store';
-import { canonicalPath, type StateView } from '@metad/kv-store/internal';
+import { canonicalPath, findNameFault, type StateView } from '@metad/kv-store/internal';
 import type { Exposure as StoredExposure } from '@metad/kv-store/internal/vm';
 import { HOST_NAME } from '@metad/kv-store/internal/vm/host-model';
 import { z } from 'zod';
@@ -8,6 +8,7 @@ import type { Exposure } from '../../client/vm/managed-exposures.ts';
 import { clientInAnySpelling } from '../../core/http/client-name.ts';
 import { badRequest, type Checked, ok, refuse } from '../../core/http/problem.ts';
 import { readRange } from '../../core/http/range.ts';
+import { badPath } from '../../core/http/target.ts';
 import {
   addReadRoute,
   answerDocument,
@@ -117,6 +118,10 @@ export function exposureOperation(name: string, value: JsonValue | undefined): C
   if (reader.type === 'problem') return reader;
   const body = checkDocument(value === undefined ? { paths: {} } : value, BODY);
   if (body.type === 'problem') return body;
+  for (const path of Object.keys(body.value.paths)) {
+    const fault = findNameFault(path);
+    if (fault !== null) return refuse(badPath(path, fault));
+  }
   const exposed = Object.entries(body.value.paths).flatMap(([path, tenants]) =>
     tenants.map((tenant) => [canonicalPath(path.toWellFormed()), tenant] as const),
   );
