@@ -809,7 +809,7 @@ components:
           type: object
           properties:
             Ok:
-              type: "null"
+              description: Always null
           required:
             - Ok
         vote:
@@ -1499,7 +1499,7 @@ paths:
                         type: object
                         properties:
                           value:
-                            type: "null"
+                            description: Always null
                         required:
                           - value
                       membership:
@@ -1810,7 +1810,7 @@ paths:
                         type: object
                         properties:
                           value:
-                            type: "null"
+                            description: Always null
                         required:
                           - value
                       membership:
@@ -1974,7 +1974,7 @@ paths:
                         type: object
                         properties:
                           value:
-                            type: "null"
+                            description: Always null
                         required:
                           - value
                       membership:
@@ -2141,7 +2141,7 @@ paths:
                         type: object
                         properties:
                           value:
-                            type: "null"
+                            description: Always null
                         required:
                           - value
                       membership:
@@ -2305,7 +2305,7 @@ paths:
                         type: object
                         properties:
                           value:
-                            type: "null"
+                            description: Always null
                         required:
                           - value
                       membership:
@@ -2459,7 +2459,7 @@ paths:
                 type: object
                 properties:
                   Ok:
-                    type: "null"
+                    description: Always null
                 required:
                   - Ok
         default:
@@ -2572,7 +2572,7 @@ paths:
                 type: object
                 properties:
                   Ok:
-                    type: "null"
+                    description: Always null
                 required:
                   - Ok
         default:

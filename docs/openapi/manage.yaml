@@ -2595,7 +2595,6 @@ components:
             - "null"
           minimum: 0
           maximum: 86400
-          default: null
           description: "Seconds that a node may lag behind the leader and still serve this network. null: no limit"
         session:
           type:
@@ -2606,7 +2605,6 @@ components:
             - reported
             - required
             - null
-          default: null
           description: "Whether reads need a session token, unless the client or its host has its own session mode. null: the cluster's default"
         neutron:
           type: boolean
@@ -2891,7 +2889,7 @@ components:
         - scopes
         - created
         - expires
-    NewCredential:
+    CreatedCredential:
       type: object
       properties:
         name:
@@ -3719,7 +3717,7 @@ components:
           type: object
           properties:
             Ok:
-              type: "null"
+              description: Always null
           required:
             - Ok
         vote:
@@ -4701,7 +4699,7 @@ components:
           type: object
           properties:
             Ok:
-              type: "null"
+              description: Always null
           required:
             - Ok
         vote:
@@ -10414,6 +10412,7 @@ paths:
             type: integer
             minimum: 0
             maximum: 9007199254740991
+            format: int64
           required: false
           name: min_version
           in: query
@@ -17604,7 +17603,6 @@ paths:
                     - "null"
                   minimum: 0
                   maximum: 86400
-                  default: null
                   description: "Seconds that a node may lag behind the leader and still serve this network. null: no limit"
                 session:
                   type:
@@ -17615,7 +17613,6 @@ paths:
                     - reported
                     - required
                     - null
-                  default: null
                   description: "Whether reads need a session token, unless the client or its host has its own session mode. null: the cluster's default"
                 neutron:
                   type: boolean
@@ -18204,7 +18201,6 @@ paths:
                     - "null"
                   minimum: 0
                   maximum: 86400
-                  default: null
                   description: "Seconds that a node may lag behind the leader and still serve this network. null: no limit"
                 session:
                   type:
@@ -18215,7 +18211,6 @@ paths:
                     - reported
                     - required
                     - null
-                  default: null
                   description: "Whether reads need a session token, unless the client or its host has its own session mode. null: the cluster's default"
                 neutron:
                   type: boolean
@@ -19226,7 +19221,6 @@ paths:
                     - string
                     - "null"
                   maxLength: 64
-                  default: null
               required:
                 - networks
                 - publicKey
@@ -21926,7 +21920,6 @@ paths:
                   type:
                     - string
                     - "null"
-                  default: null
                 certificate:
                   type: boolean
                   default: false
@@ -21968,10 +21961,10 @@ paths:
           content:
             application/json:
               schema:
-                $ref: "#/components/schemas/NewCredential"
+                $ref: "#/components/schemas/CreatedCredential"
             application/yaml:
               schema:
-                $ref: "#/components/schemas/NewCredential"
+                $ref: "#/components/schemas/CreatedCredential"
         default:
           description: The request failed. The body describes the error
           headers:
@@ -22411,7 +22404,7 @@ paths:
                         type: object
                         properties:
                           value:
-                            type: "null"
+                            description: Always null
                         required:
                           - value
                       membership:
@@ -22555,7 +22548,7 @@ paths:
                         type: object
                         properties:
                           value:
-                            type: "null"
+                            description: Always null
                         required:
                           - value
                       membership:
@@ -22702,7 +22695,7 @@ paths:
                         type: object
                         properties:
                           value:
-                            type: "null"
+                            description: Always null
                         required:
                           - value
                       membership:
@@ -22846,7 +22839,7 @@ paths:
                         type: object
                         properties:
                           value:
-                            type: "null"
+                            description: Always null
                         required:
                           - value
                       membership:
@@ -22980,7 +22973,7 @@ paths:
                 type: object
                 properties:
                   Ok:
-                    type: "null"
+                    description: Always null
                 required:
                   - Ok
         default:
@@ -23073,7 +23066,7 @@ paths:
                 type: object
                 properties:
                   Ok:
-                    type: "null"
+                    description: Always null
                 required:
                   - Ok
         default:
@@ -23845,7 +23838,7 @@ paths:
                 type: object
                 properties:
                   Ok:
-                    type: "null"
+                    description: Always null
                 required:
                   - Ok
         default:
@@ -23945,7 +23938,7 @@ paths:
                 type: object
                 properties:
                   Ok:
-                    type: "null"
+                    description: Always null
                 required:
                   - Ok
         default:

@@ -47,7 +47,10 @@ test.for(['delete /apps/a/.. --yes', 'put /apps/a/../c 1', `host add m ${ADDRESS
   '%s is refused',
   async (line) => {
     const { site } = await openSite();
-    expect(await site.run(line)).toMatchObject({ code: 2, output: expect.stringContaining('without ".."') });
+    expect(await site.run(line)).toMatchObject({
+      code: 2,
+      output: expect.stringContaining('".." as a name'),
+    });
   },
 );
 

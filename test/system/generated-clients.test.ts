@@ -36,6 +36,6 @@ test.for(['go', 'java'])(
     const written = (await cluster.version(1)) - 1;
     expect(String(written)).toHaveLength(15);
     expect(printed).toBe(`${written - 1} ${written} ${written} ${written}\n`);
-    expect((await cluster.metadata(1, '/self/client', '127.0.0.1')).text).toBe(`"${language}"`);
+    expect(await cluster.client().data.get('/tour/client')).toMatchObject({ value: language });
   },
 );

@@ -210,7 +210,7 @@ test('prune stays within its path and its network', async () => {
     code: 4,
     output: expect.stringContaining('--prune /a'),
   });
-  expect((await run(`apply ${value} --prune /a/.. --yes`)).output).toContain('a path without ".."');
+  expect((await run(`apply ${value} --prune /a/.. --yes`)).output).toContain('".." as a name');
   await run(`apply ${fileOf('a.yaml', 'data: {a: {x: 1}}')} --prune /a --prune red --yes`);
   expect(await state()).toMatchObject({
     data: [

@@ -16,22 +16,28 @@ public class Tour {
     operator.updateBaseUri(urls[0]);
     var guest = new metadata.ApiClient();
     guest.updateBaseUri(urls[1]);
+    // The library `native` also accepts plain text, which metad prefers.
+    operator.setRequestInterceptor(request -> request.setHeader("Accept", JSON));
+    guest.setRequestInterceptor(request -> request.setHeader("Accept", JSON));
     var leases = new LeasesApi(operator);
     var history = new HistoryApi(operator);
 
-    var lease = leases.acquireLease(LeasesApi.APIAcquireLeaseRequest.newBuilder()
-        .path("locks/java").acquireLeaseRequest(new AcquireLeaseRequest().ttl(BigDecimal.valueOf(60))).accept(JSON).build());
-    new DataApi(operator).mergeData(DataApi.APIMergeDataRequest.newBuilder()
-        .path("/tour").body(Map.of("client", "java")).xMetadIfLease(lease.getId()).accept(JSON).build());
-    long written = history.getHistory(HistoryApi.APIGetHistoryRequest.newBuilder()
-        .path("tour").accept(JSON).build()).getChanges().get(0).getVersion();
-    long changed = history.getChanges(HistoryApi.APIGetChangesRequest.newBuilder()
-        .from(lease.getToken()).accept(JSON).build()).getChanges().get(0).getVersion();
-    long read = new DefaultApi(guest).getSelfPath(DefaultApi.APIGetSelfPathRequest.newBuilder()
-        .path("client").envelope(true).minVersion(written).accept(JSON).build()).getEnvelope().getVersion();
+    var lease = leases.acquireLease(
+        "locks/java", new AcquireLeaseRequest().ttl(BigDecimal.valueOf(60)), JSON, null, null, null, null, null);
+    new DataApi(operator).mergeData(
+        "/tour", Map.of("client", "java"), JSON, null, null, null, lease.getId(), null, null, null);
+    long written = history
+        .getHistory("tour", JSON, null, null, null, null, null, null, null, null, null, null, null)
+        .getChanges().get(0).getVersion();
+    long changed = history
+        .getChanges(null, null, JSON, null, null, null, null, null, null, null, lease.getToken(), null, null)
+        .getChanges().get(0).getVersion();
+    long read = new DefaultApi(guest)
+        .getSelfPath("client", JSON, null, true, null, null, written, null, null, null, null, null, null, null, null,
+            null, null, null, null, null, null, null)
+        .getEnvelope().getVersion();
     new NodeApi(operator).getStatus(JSON);
-    leases.releaseLease(LeasesApi.APIReleaseLeaseRequest.newBuilder()
-        .path("locks/java").token(lease.getToken()).accept(JSON).build());
+    leases.releaseLease("locks/java", lease.getToken(), JSON, null, null, null, null, null, null);
     System.out.printf("%d %d %d %d%n", lease.getToken(), written, changed, read);
   }
 }

@@ -8,14 +8,15 @@ trap 'rm -rf "$work"' EXIT
 cd "$work"
 mvn -q -B dependency:copy -Dartifact=org.openapitools:openapi-generator-cli:7.27.0 -DoutputDirectory=. >&2
 
-for port in manage metadata cluster; do
+# The Java clients share the last pom.xml, and that of the metadata port has the most dependencies.
+for port in manage cluster metadata; do
   if [ "$1" = go ]; then
     options="-o $port -p packageName=$port,withGoMod=false"
   else
-    options="-o . --library native -p invokerPackage=$port,apiPackage=$port,modelPackage=$port.model,useSingleRequestParameter=true"
+    options="-o . --library native -p invokerPackage=$port,apiPackage=$port,modelPackage=$port.model"
   fi
   # shellcheck disable=SC2086
-  java -jar openapi-generator-cli-*.jar generate -g "$1" -i "$here/../../../docs/openapi/$port.yaml" $options \
+  java -XX:TieredStopAtLevel=1 -jar openapi-generator-cli-*.jar generate -g "$1" -i "$here/../../../docs/openapi/$port.yaml" $options \
     --global-property apiTests=false,modelTests=false,apiDocs=false,modelDocs=false >&2
 done
 

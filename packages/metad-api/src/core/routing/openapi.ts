@@ -33,17 +33,20 @@ export function openApiRoute(app: PortApp, port: PortOptions): void {
     responses: { 200: response('OpenAPI 3.1', { 'application/json': z.looseObject({}) }) },
   });
   addRoute(app, route, (c) => {
-    text ??= JSON.stringify(documentOf(app, port), withIntegerFormat);
+    text ??= JSON.stringify(documentOf(app, port), forGenerators);
     return respond(c, answerOf({ form: { format: 'json', pretty: false }, body: text, version: null }));
   });
 }
 
 /**
  * Client generators use 32 bits for an integer without a format, but versions, tokens, times and sizes need more. So
- * every integer gets 64 bits, unless its schema has a low maximum or lists its values.
+ * every integer gets 64 bits, unless its schema has a low maximum or lists its values. OpenAPI Generator also produces
+ * invalid Go for a field that can only be null, and for null as a default.
  */
-function withIntegerFormat(_key: string, value: unknown): unknown {
+function forGenerators(key: string, value: unknown): unknown {
   const schema = Object(value);
+  if (schema.type === 'null' && !/^\d+$/.test(key)) return { description: 'Always null' };
+  if (key === 'default' && value === null) return undefined;
   const isLarge = [schema.type].flat().includes('integer') && !(schema.maximum < 2 ** 31) && !schema.enum;
   return isLarge ? { ...schema, format: 'int64' } : value;
 }

@@ -90,7 +90,7 @@ const LIST = z.object({
 } satisfies ShapeOf<CredentialListBody>);
 const CREATED = z
   .object({ ...CREDENTIAL_FIELDS, token: z.string().optional() } satisfies ShapeOf<CreatedCredentialBody>)
-  .meta({ id: 'NewCredential' });
+  .meta({ id: 'CreatedCredential' });
 
 const OWN_CREDENTIAL = z
   .object({ name: z.string().nullable(), scopes: SCOPES_SCHEMA } satisfies ShapeOf<OwnCredentialBody>)
