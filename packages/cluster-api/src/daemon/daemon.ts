@@ -70,8 +70,6 @@ export class Daemon {
   readonly #credentials: ClusterCredentials;
   readonly #parts: NodeParts;
   readonly #ports: NodePorts;
-  /** `#start` sets it, before anybody gets the daemon from `start`. */
-  #bound!: BoundPorts;
   #stopped: Promise<void> | undefined;
 
   /**
@@ -143,7 +141,7 @@ export class Daemon {
 
   /** The port numbers in use. They differ from the settings where a setting has port 0. */
   get ports(): BoundPorts {
-    return this.#bound;
+    return this.#ports.bound;
   }
 
   /** Resolves to true once the node has caught up and serves, or to false if it stops before that. */
@@ -176,7 +174,6 @@ export class Daemon {
     const parts = this.#parts;
     const { tasks, store, reserve, node, clusterApi, transport } = parts;
     const { spareBytes, reserveBytes } = reserve.space;
-    const isRestart = node.version > 0;
     store.log.flagAsInUse();
     store.reserveLog(spareBytes - reserveBytes);
     if (parts.ownMembership === null) parts.place.start();
@@ -204,8 +201,7 @@ export class Daemon {
       handle: clusterApi.handle,
       handlePeer: (...upgrade) => transport.handleUpgrade(...upgrade),
     });
-    this.#bound = await this.#ports.bound;
-    await this.#serveHttp(isRestart).catch((error: unknown) => {
+    await this.#serveHttp().catch((error: unknown) => {
       throw blamingState(error, store, this.#config);
     });
     parts.self.start();
@@ -221,14 +217,13 @@ export class Daemon {
     if (!node.isStopped) await clusterApi.load();
   }
 
-  #serveHttp(isRestart: boolean): Promise<void> {
+  #serveHttp(): Promise<void> {
     const { node, store, transport, router, metrics, snapshots, reserve, clusterApi, clocks } = this.#parts;
     const { dataChecks } = this.#parts;
     const config = this.#config;
     return this.#ports.http.serve({
       node,
       stateFile: store.stateFile,
-      isRestart,
       cluster: () => this.#parts.self.current.cluster,
       hasAppliedLog: () => store.state.applied.index >= store.log.lastLog.index,
       router,
@@ -344,7 +339,7 @@ function createParts(
     readonly damage: string | null;
     readonly isDiskFull: boolean;
   },
-  { clusterPort, http }: NodePorts,
+  { bound, http }: NodePorts,
 ): NodeParts {
   const { config, damage, isDiskFull, logger } = options;
   const store = Store.open(config.dataDir, {
@@ -357,7 +352,7 @@ function createParts(
     logger.warn(
       'starting on a full disk, so other programs, such as sqlite3, cannot read the state database until you free up space and restart this node',
     );
-  const advertise = config.advertiseCluster ?? localAddress({ ...config.listenCluster, port: clusterPort });
+  const advertise = config.advertiseCluster ?? localAddress({ ...config.listenCluster, port: bound.cluster });
   try {
     // With `lasting: false`, the next start tries this state again. The cause may be a bug that an upgrade fixes.
     if (damage !== null) store.setStateAside(damage, { lasting: false });

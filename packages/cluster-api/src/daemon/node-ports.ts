@@ -1,7 +1,4 @@
-import { once } from 'node:events';
 import type { RequestListener } from 'node:http';
-import { createServer } from 'node:net';
-import { markHandled } from '@metad/kv-store/internal';
 import { Connections } from '../api/ports/connections.ts';
 import { listen } from '../api/ports/listener.ts';
 import { answerStarting } from '../api/ports/refusals.ts';
@@ -25,24 +22,18 @@ export interface BoundPorts extends HttpPorts {
 }
 
 /**
- * The three ports of a node. They are tested before anything is written to disk: a start that fails because a port is in
- * use must leave no new cluster behind. Until `serveCluster` and `http.serve` are called, the metadata port refuses
+ * The three ports of a node. They open before anything is written to disk: a start that fails because a port is in use
+ * must leave no new cluster behind. Until `serveCluster` and `http.serve` are called, the metadata port refuses
  * connections, and the other two respond with 503 "starting".
  */
 export class NodePorts {
   readonly http: HttpThreadHandle;
-  /** 0 on an invited learner, which has no cluster port. */
-  readonly clusterPort: number;
-  /** Resolves when the HTTP thread has opened its ports. Rejects with a ListenError if one was taken in the meantime. */
-  readonly bound: Promise<BoundPorts>;
+  readonly bound: BoundPorts;
   readonly connections: Connections;
   readonly #cluster: ServerPort | null;
   #handlers: ClusterHandlers | null = null;
 
-  /**
-   * Rejects with a ListenError when a port can't be opened; then the others are closed again. Does not wait for the HTTP
-   * thread if its ports are free, so that the node opens its data and finds a leader while that thread loads its code.
-   */
+  /** Rejects with a ListenError when a port can't be opened; then the others are closed again. */
   static async open(
     config: NodeConfig,
     credentials: ClusterCredentials,
@@ -66,24 +57,27 @@ export class NodePorts {
               take: (request, socket, head) => handlers()?.handlePeer(request, socket, head),
             },
           });
-    const areFree = await areHttpPortsFree(config);
-    ports = new NodePorts(cluster, new HttpThreadHandle({ config, onFault }), connections);
+    const http = new HttpThreadHandle({ config, onFault });
     try {
-      // The HTTP thread explains why it cannot open a port.
-      if (!areFree) await ports.bound;
+      const { metadata, manage } = await http.listening();
+      ports = new NodePorts(cluster, http, connections, { metadata, manage, cluster: cluster?.number ?? 0 });
       return ports;
     } catch (error) {
-      await ports.close();
+      await Promise.all([http.stop(), cluster?.close(0)]);
       throw error;
     }
   }
 
-  private constructor(cluster: ServerPort | null, http: HttpThreadHandle, connections: Connections) {
+  private constructor(
+    cluster: ServerPort | null,
+    http: HttpThreadHandle,
+    connections: Connections,
+    bound: BoundPorts,
+  ) {
     this.#cluster = cluster;
     this.http = http;
     this.connections = connections;
-    this.clusterPort = cluster?.number ?? 0;
-    this.bound = markHandled(http.listening().then((ports) => ({ ...ports, cluster: this.clusterPort })));
+    this.bound = bound;
   }
 
   /** Applies the settings that can change while the node runs: certificates, tokens and the log level. */
@@ -102,6 +96,7 @@ export class NodePorts {
     this.#cluster?.drain();
   }
 
+  /** Closes all ports at the same time. */
   /** Closes all ports after a failed start. */
   async close(): Promise<void> {
     await Promise.all([this.http.stop(), this.closeCluster(0)]);
@@ -111,14 +106,4 @@ export class NodePorts {
   async closeCluster(graceMs: number): Promise<void> {
     await this.#cluster?.close(graceMs);
   }
-}
-
-async function areHttpPortsFree({ listen, listenManage, networkListen = [] }: NodeConfig): Promise<boolean> {
-  const servers = [listen, listenManage, ...networkListen.map(({ address }) => address)].map(
-    ({ host, port }) =>
-      createServer((socket) => socket.resetAndDestroy()).listen({ port, ...(host !== null && { host }) }),
-  );
-  const outcomes = await Promise.allSettled(servers.map((server) => once(server, 'listening')));
-  for (const server of servers) server.close();
-  return outcomes.every(({ status }) => status === 'fulfilled');
 }

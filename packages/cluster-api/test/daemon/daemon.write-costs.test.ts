@@ -43,7 +43,6 @@ async function serve({ node, store }: Member) {
   await thread.listening();
   await thread.serve({
     node,
-    isRestart: false,
     stateFile: store.stateFile,
     cluster: () => null,
     router: { execute: ({ command }: { command: Uint8Array }) => node.propose(command) },

@@ -41,12 +41,12 @@ test('until the node serves, the ports answer 503, and the metadata port refuses
   onTestFinished(() => ports.close());
   const refused = expect.objectContaining({ code: 'ECONNREFUSED' });
   const starting = [503, '1', 'this node is starting: try again in a moment\n'];
-  expect(await ask(await ports.bound)).toEqual([refused, starting, starting]);
+  expect(await ask(ports.bound)).toEqual([refused, starting, starting]);
   ports.serveCluster({
     handle: (_request, response) => void response.end('served'),
     handlePeer: () => fail(''),
   });
-  expect(await ask(await ports.bound)).toEqual([refused, starting, [200, null, 'served']]);
+  expect(await ask(ports.bound)).toEqual([refused, starting, [200, null, 'served']]);
 });
 
 test.each(['listen', 'listen_manage', 'listen_cluster'] as const)(

@@ -52,8 +52,6 @@ export interface HttpThreadOptions {
 export interface ServedNode {
   readonly node: Node;
   readonly stateFile: string;
-  /** Whether the node had data when it started. */
-  readonly isRestart: boolean;
   /** The id of the cluster; null if it is not known yet. */
   readonly cluster: () => string | null;
   /** Whether the state includes the last entry of the log. */
@@ -152,14 +150,14 @@ export class HttpThreadHandle {
 
   /** Starts to serve this node on both ports. Resolves when they handle requests. Rejects if the state is unusable. */
   serve(served: ServedNode): Promise<void> {
-    const { node, stateFile, isRestart } = served;
+    const { node, stateFile } = served;
     this.#served = served;
     this.#appliedVersion.set(node.version);
     const serve: ServeMessage = {
       type: 'serve',
       stateFile,
       status: replicaStatus(served),
-      isRestart,
+      isRestart: node.version > 0,
     };
     this.#channel.postMessage(serve);
     this.#watch = new ThreadWatch('http', () => this.#channel.postMessage({ type: 'ping' }));
