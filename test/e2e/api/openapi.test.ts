@@ -67,6 +67,12 @@ const EXAMPLES: Readonly<Record<'manage' | 'cluster', Readonly<Record<string, re
       { at: '10.0.8.0/24@red', body: { mapping: { config: ['/a', '/b'] } } },
       { at: '10.0.8.1/24', body: { mapping: {} }, status: 400 },
     ],
+    'PUT /v1/exposures/{name}': [
+      { at: '10.0.8.0/24@red', body: { paths: {} } },
+      { at: '10.0.8.0/24@red', body: { paths: { '/nodes': ['blue'] } }, status: 409 },
+    ],
+    'GET /v1/exposures': [{ at: '?reader=10.0.8.0/24@red' }],
+    'DELETE /v1/exposures/{name}': [{ at: '10.0.8.0/24@red' }],
     'GET /v1/ranges/{name}': [{ at: '10.0.8.0/24@red' }, { at: '10.0.8.0/24', status: 404 }],
     'GET /v1/ranges': [{ at: '?network=red' }],
     'DELETE /v1/ranges/{name}': [{ at: '10.0.8.0/24@red' }],
