@@ -221,7 +221,8 @@ test("a table sets tenants, networks, MAC addresses and boot files, and takes no
   expect((await run('apply', listed)).output).toBe('Nothing to change.\n');
   const moved = rows.replace('ann', 'cid');
   expect((await apply(moved)).output).toContain('vms.csv:2: vm-a belongs to the tenant ann');
-  expect(await apply(moved, '--take-over')).toMatchObject({ code: 0 });
+  expect(await apply(moved, '--take-over')).toMatchObject({ code: 4 });
+  expect(await apply(moved, '--take-data')).toMatchObject({ code: 0 });
 });
 
 test('--cloud-init takes several files, each as the boot file that it is named after', async () => {

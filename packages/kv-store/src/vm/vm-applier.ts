@@ -87,7 +87,8 @@ export class VmApplier implements VmFeatures {
     if ('cause' in planned) return { type: 'hostConflict', conflict: planned };
     const hasTenants = featureLevel >= TENANT_RULE_LEVEL && this.#tenants.concern(operations);
     const tenants = hasTenants ? new TenantEdits(hosts, (client) => plan.grants.get(client)) : null;
-    const conflict = tenants && new TenantPlan(tenants, operations, (area) => this.#tenantsIn(area)).run();
+    const conflict =
+      tenants && new TenantPlan(tenants, operations, (area, own) => this.#tenants.tenantsIn(area, own)).run();
     if (conflict !== null) return { type: 'hostConflict', conflict };
     return {
       operations: planned,
@@ -99,12 +100,6 @@ export class VmApplier implements VmFeatures {
         return withTenants({ ...changed, records, owners: ownerChanges([], records.clients) }, ofTenants);
       },
     };
-  }
-
-  /** Two tenants are enough to find one that is not the reader's. */
-  #tenantsIn(area: string): string[] {
-    const names = this.#records.stored.names('tenants', { prefix: `${area}/`, limit: 2 });
-    return names.map((name) => name.slice(area.length + 1));
   }
 
   labelTenants(changed: ContentChange, recording: Recording): ContentChange {

@@ -28,8 +28,8 @@ import { Tenants } from '../commands/tenants.ts';
  * - `unnamed`: the clients that have a mapping or rules, but no host.
  * - `empty`: the clients that have a host, but neither a mapping nor rules.
  * - `identity`: the hosts that can get identity tokens.
- * - `tenants`: `/nodes/TENANT` and `/profiles/TENANT` for each tenant that has ever had a branch there, and `/` once an
- *   exposure was stored.
+ * - `tenants`: `/nodes/TENANT` and `/profiles/TENANT` for each tenant that may have a branch there. The row `/` keeps the
+ *   index from becoming empty again.
  */
 export const INDEX_KINDS = [
   'address',

@@ -7,7 +7,7 @@ import { rangeBelow } from '../../commands/path.ts';
 import type { Version } from '../../commands/version.ts';
 import { ownedBranchOf } from '../commands/tenants.ts';
 import type { RecordEdits } from '../registry/record-edits.ts';
-import { upgradeTenants } from './tenant-upgrade.ts';
+import { scanTenants, upgradeTenants } from './tenant-upgrade.ts';
 
 const NAMES_TENANT = /"tenant":"[^"]/;
 
@@ -56,6 +56,23 @@ export class TenantApplier {
   /** Like `concern`, for an undo whose records are planned. */
   concernUndo(): boolean {
     return this.isUsed || this.#records.changed().some(({ value }) => NAMES_TENANT.test(value ?? ''));
+  }
+
+  /**
+   * Lists the tenants that have branches in an area, unless the index shows that only `own` has any. The index keeps former
+   * tenants until a caller reads this list to its end.
+   */
+  *tenantsIn(area: string, own: string): Generator<string> {
+    const { stored } = this.#records;
+    const indexed = stored.names('tenants', { prefix: `${area}/`, limit: Number.MAX_SAFE_INTEGER });
+    if (indexed.every((name) => name === `${area}/${own}`)) return;
+    const former = new Set(indexed);
+    for (const tenant of scanTenants(stored, stored.tenants(), area)) {
+      former.delete(`${area}/${tenant}`);
+      yield tenant;
+    }
+    for (const name of former) this.#records.set('tenants', name, null);
+    this.#records.set('tenants', '/', '');
   }
 
   upgrade(version: Version): boolean {

@@ -24,14 +24,14 @@ import type { TenantEdits } from './tenant-edits.ts';
 export class TenantPlan {
   readonly #edits: TenantEdits;
   readonly #operations: readonly ContentCommand[];
-  readonly #tenantsIn: (area: string) => Iterable<string>;
+  readonly #tenantsIn: (area: string, own: string) => Iterable<string>;
   readonly #exposes: boolean;
 
-  /** `tenantsIn` lists the tenants that have branches in `/nodes` or `/profiles` before the write. */
+  /** `tenantsIn` lists the tenants that have branches in `/nodes` or `/profiles` before the write. It may omit `own`. */
   constructor(
     edits: TenantEdits,
     operations: readonly ContentCommand[],
-    tenantsIn: (area: string) => Iterable<string>,
+    tenantsIn: (area: string, own: string) => Iterable<string>,
   ) {
     this.#edits = edits;
     this.#operations = operations;
@@ -129,16 +129,16 @@ export class TenantPlan {
     const [own, exposed] = [after.ofReader(reader), after.exposedTo(reader)];
     let known: Set<string> | undefined;
     for (const [path, target] of reach) {
+      known ??= new Set(this.#reachBefore(reader, before.owner(dataPathOf(reader))?.addresses).map(String));
+      if (known.has(String([path, target]))) continue;
       const isWide = ownedBranchOf(target) === null;
       const tenant =
         isWide && this.#exposes
           ? EVERY_TENANT
-          : this.#tenantsAt(target, written).find(
+          : this.#tenantsAt(target, own, written).find(
               (one) => one !== '' && one !== own && !includesTenant(exposed[path], one),
             );
       if (tenant === undefined) continue;
-      known ??= new Set(this.#reachBefore(reader, before.owner(dataPathOf(reader))?.addresses).map(String));
-      if (known.has(String([path, target]))) continue;
       if (!this.#exposes) return crossing('readsTenant', reader, { own, at: target, tenant });
       this.#edits.editExposure(reader, (pairs) => [...pairs, [path, tenant]]);
     }
@@ -154,14 +154,14 @@ export class TenantPlan {
     return [reader, ...addresses].flatMap((one) => before.reachOf(one));
   }
 
-  *#tenantsAt(target: string, written: ReadonlySet<string>): Generator<string> {
+  *#tenantsAt(target: string, own: string, written: ReadonlySet<string>): Generator<string> {
     const { after } = this.#edits;
     if (ownedBranchOf(target) !== null) {
       if (after.owner(target) !== null || !replacesData(this.#operations, target))
         yield after.ofBranch(target);
       return;
     }
-    yield* this.#tenantsIn(target);
+    yield* this.#tenantsIn(target, own);
     for (const branch of written) if (branch.startsWith(target)) yield after.ofBranch(branch);
   }
 }

@@ -38,6 +38,16 @@ test('a host that inherits its tenant is protected, also after its removal', asy
   await must(`PUT /v1/mapping/${BLUE}`, { node: '/nodes/db' });
 });
 
+test('a wide grant is refused only while another tenant has a host', async () => {
+  const { must, refused } = await open();
+  await must('PUT /v1/hosts/db', { addresses: [RED] });
+  await refused(409, /"red"/, `PUT /v1/mapping/${BLUE}`, { all: '/nodes' });
+  await must('DELETE /v1/hosts/db');
+  await must(`PUT /v1/mapping/${BLUE}`, { all: '/nodes' });
+  await must('PUT /v1/hosts/db', DB);
+  await refused(409, /"red"/, `PUT /v1/mapping/${BLUE}`, { root: '/' });
+});
+
 test('a host keeps its tenant when its network changes hands', async () => {
   const { must, refused, get } = await open();
   await must('PUT /v1/hosts/db', DB);
