@@ -87,3 +87,14 @@ test('a restored cluster refuses guests until an admin confirms the restore', as
   await write('DELETE', '/v1/restore-hold');
   expect(await read('/self/node/secret')).toMatchObject({ status: 200, text: 'of-old' });
 });
+
+test('a node that has served guests refuses them after it has installed a salvaged state', async () => {
+  const { replica, write, read } = await serveGuest();
+  expect((await read('/self/node/secret')).status).toBe(200);
+  const hold = ['gateway/note/unconfirmed-restore', '{"version":2,"last_write":null}'] as const;
+  await replica.propose(writeOf([{ type: 'setSettings', settings: [hold] }]));
+  replica.installSnapshot();
+  expect((await read('/self/node/secret')).status).toBe(503);
+  await write('DELETE', '/v1/restore-hold');
+  expect((await read('/self/node/secret')).status).toBe(200);
+});

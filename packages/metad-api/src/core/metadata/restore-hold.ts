@@ -54,14 +54,18 @@ interface HoldParts extends RestoreHoldOptions {
 export class RestoreHold {
   readonly #parts: HoldParts;
   readonly stop: () => void;
-  /** Only the state with which a node starts has a hold, so the setting is not read again once it was found missing. */
+  /** No write adds a hold, so the setting is not read again once it was found missing, until the state is replaced. */
   #isConfirmed = false;
   #isConfirming = false;
   #hasRefused = false;
 
   constructor(parts: HoldParts) {
     this.#parts = parts;
-    const { clock, trustsBackup, onError = console.error } = parts;
+    const { feed, clock, trustsBackup, onError = console.error } = parts;
+    // A repair or a snapshot can install the state of a salvaged node, which has a hold.
+    feed.listenFirst((changes) => {
+      if (changes.some(({ type }) => type === 'reset')) this.#isConfirmed = false;
+    });
     const confirm = () => this.#confirm().catch((error) => onError(error, ''));
     this.stop = trustsBackup ? clock.every(RETRY_MS, confirm) : () => undefined;
   }
