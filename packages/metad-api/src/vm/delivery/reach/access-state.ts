@@ -1,5 +1,5 @@
 import type { Setting } from '@metad/kv-store';
-import type { Grant, Preview, StateView } from '@metad/kv-store/internal';
+import { type Grant, type Preview, type StateView, TENANT_RULE_LEVEL } from '@metad/kv-store/internal';
 import { NO_GRANT } from '@metad/kv-store/internal/portable';
 import {
   type AccessChange,
@@ -15,9 +15,10 @@ import {
 import { addressOf, inNetwork } from '../../../core/http/client-name.ts';
 import { prefixLengthOf } from '../../../core/http/prefix-set.ts';
 import { QUERY_COST, type Steps } from '../../../core/steps.ts';
+import { Access } from '../../../core/view/access.ts';
 import { findRange } from '../../ranges/find-range.ts';
 import { readPolicy, type SessionPolicy } from '../../sessions/policy.ts';
-import type { ReaderAt } from '../readers/candidates.ts';
+import { entitlementOfGrant, type ReaderAt } from '../readers/candidates.ts';
 import { Admission } from '../scan/admission.ts';
 import type { Scan } from '../scan/scans.ts';
 
@@ -29,6 +30,13 @@ export interface GrantSource extends Pick<HostRecord, 'profiles'> {
   readonly grant: Grant;
   readonly range?: string;
   readonly reader?: ReaderAt;
+}
+
+const NO_ACCESS = Access.ofRules([]);
+
+export function accessOf(source: GrantSource | null): Access {
+  const { grant = null, ...origin } = source ?? {};
+  return entitlementOfGrant(grant, origin).access ?? NO_ACCESS;
 }
 
 export interface BeforeAndAfter {
@@ -49,7 +57,7 @@ export class AccessState {
   readonly changedInstances = new Map<string, string>();
   /** The names of the profiles whose records or boot files the preview changes. */
   readonly changedProfiles = new Set<string>();
-  /** Null if the cluster has no tenants. */
+  /** Null if the cluster has no tenants, and the write adds none. */
   readonly tenants: Tenants | null;
   readonly #view: StateView;
   /** The rows that the preview changes, by kind and name. Null: the row is removed. */
@@ -58,18 +66,23 @@ export class AccessState {
   readonly #changedFiles = new Map<string, string[]>();
   #hasNewRanges = false;
 
-  private constructor(view: StateView, policy: SessionPolicy) {
+  private constructor(view: StateView, policy: SessionPolicy, hasTenants: boolean) {
     this.#view = view;
     this.policy = policy;
     this.admission = new Admission(this);
-    this.tenants = view.hasTenants() ? new Tenants((kind, name) => this.record(kind, name)) : null;
+    this.tenants = hasTenants ? new Tenants((kind, name) => this.record(kind, name)) : null;
   }
 
   static *beforeAndAfter({ view, meter }: Scan, preview: Preview): Steps<BeforeAndAfter> {
-    const before = new AccessState(view, readPolicy(view));
+    const hasTenants = view.hasTenants() || (view.featureLevel() >= TENANT_RULE_LEVEL && setsTenant(preview));
+    const before = new AccessState(view, readPolicy(view), hasTenants);
     yield;
     const { sessionSettings } = preview;
-    const after = new AccessState(view, sessionSettings ? policyIn(sessionSettings) : before.policy);
+    const after = new AccessState(
+      view,
+      sessionSettings ? policyIn(sessionSettings) : before.policy,
+      hasTenants,
+    );
     for (const { kind, path, after: text } of preview.changes) {
       if (
         kind === 'host' ||
@@ -218,6 +231,14 @@ export class AccessState {
     );
     return found && { grant: JSON.parse(found.grant), range: found.name, reader: [found.name, this.tenants] };
   }
+}
+
+function setsTenant({ changes, access }: Preview): boolean {
+  const hasTenant = (record: string | null) => record?.includes('"tenant":') && JSON.parse(record).tenant;
+  return (
+    changes.some(({ kind, after }) => (kind === 'host' || kind === 'profile') && hasTenant(after)) ||
+    access.some((change) => change.type === 'network' && hasTenant(change.after))
+  );
 }
 
 function policyIn(all: readonly Setting[]): SessionPolicy {

@@ -1,17 +1,18 @@
 import type { Operations } from '@metad/kv-store';
 import { type Preview, ROOT } from '@metad/kv-store/internal';
 import { NO_GRANT } from '@metad/kv-store/internal/portable';
-import type { HostAccess } from '@metad/kv-store/internal/vm';
+import { type HostAccess, ownedBranchOf } from '@metad/kv-store/internal/vm';
 import type { AccessEffect, ValueList } from '../../../client/dry-runs.ts';
 import { isAdministrative } from '../../../core/manage/base/permissions.ts';
 import type { Steps } from '../../../core/steps.ts';
-import { Access } from '../../../core/view/access.ts';
+import type { Access } from '../../../core/view/access.ts';
 import { type LeafPages, LeafReader } from '../../../core/view/leaf-reader.ts';
 import { readableLeaves } from '../../../core/view/readable-leaves.ts';
 import { describeAccess } from '../../../core/view/rule-keys.ts';
-import { entitlementOfGrant, type ReaderAt } from '../readers/candidates.ts';
+import type { ReaderAt } from '../readers/candidates.ts';
 import { ENTITLEMENT_LOAD_COST, type Scan } from '../scan/scans.ts';
-import type { BeforeAndAfter, GrantSource } from './access-state.ts';
+import { accessOf, type BeforeAndAfter, type GrantSource } from './access-state.ts';
+import type { TenantChanges } from './tenant-changes.ts';
 
 // Compares what each address reads now with what it would read after a write. It does not matter whether the access
 // comes from a host, from the address's own mapping or from a range, so a change from one source to another is covered.
@@ -21,8 +22,6 @@ const MAX_COMPARED = 20;
 const MAX_LISTED_PATHS = 50;
 /** The search for the gains of one client ends after this many values, and so does that for its losses. */
 const MAX_CHECKED_VALUES = 10_000;
-
-const NO_ACCESS = Access.ofRules([]);
 
 /** What gives a host, an address or a range its access, before and after the write. */
 interface Comparison<Source> extends Pick<AccessEffect, 'host' | 'address' | 'range'> {
@@ -42,18 +41,22 @@ export function* findEffects(
   states: BeforeAndAfter,
   preview: Preview,
   operations: Operations,
+  tenants: TenantChanges,
 ): Steps<Effects> {
   const deleted = new Set(
     preview.changes.flatMap(({ kind, path, after }) => (kind === 'data' && after === null ? path : [])),
   );
   const effects: AccessEffect[] = [];
   let compared = 0;
-  for (const group of groupsToCompare(states, preview)) {
+  for (const group of groupsToCompare(states, preview, tenants)) {
+    const seesOtherTenants = group.some(({ address, range }) =>
+      range === null ? address !== null && tenants.clients.has(address) : tenants.ranges.has(range),
+    );
     for (const { before, after, ...who } of yield* compileGroup(scan, group)) {
-      if (readAlike(before, after)) continue;
+      if (!seesOtherTenants && readAlike(before, after)) continue;
       if (++compared > MAX_COMPARED) return { effects, effectsTruncated: true };
-      const gains = yield* findReadOnlyBy(scan, after, before, deleted);
-      const losses = yield* findReadOnlyBy(scan, before, after, null);
+      const gains = yield* findReadOnlyBy(scan, after, before, tenants, deleted);
+      const losses = yield* findReadOnlyBy(scan, before, after, tenants, null);
       if ([gains, losses].some(({ count, exact }) => count > 0 || !exact))
         effects.push({ ...who, gains, losses });
     }
@@ -71,10 +74,12 @@ export function* findEffects(
 function* groupsToCompare(
   { before, after }: BeforeAndAfter,
   { access, changes }: Preview,
+  tenants: TenantChanges,
 ): Generator<Comparison<GrantSource | null>[]> {
   const ranges = [
     ...access.flatMap((change) => (change.type === 'range' ? change.name : [])),
     ...changes.flatMap(({ kind, path }) => (kind === 'exposure' && path.includes('/') ? path : [])),
+    ...tenants.ranges,
   ];
   for (const range of new Set(ranges)) {
     const sources = { before: before.grantSourceOfRange(range), after: after.grantSourceOfRange(range) };
@@ -110,6 +115,9 @@ function* groupsToCompare(
           },
         ];
   }
+  const others = tenants.clients.values().filter((client) => !after.changedClients.has(client));
+  for (const addresses of Map.groupBy(others, (client) => after.hostOf(client) ?? client).values())
+    yield addresses.map(ofAddress);
   for (const comparison of losingEverything) yield [comparison];
 }
 
@@ -138,11 +146,6 @@ function* compileGroup(
   return isAlike ? [{ ...first, address: null }] : all;
 }
 
-function accessOf(source: GrantSource | null): Access {
-  const { grant = null, ...origin } = source ?? {};
-  return entitlementOfGrant(grant, origin).access ?? NO_ACCESS;
-}
-
 /** Whether both read the same values at and below a path. The response cache of guests uses the same test. */
 function readAlike(one: Access, other: Access, path = ROOT): boolean {
   return describeAccess(one, path) === describeAccess(other, path);
@@ -153,6 +156,7 @@ function* findReadOnlyBy(
   { view }: Scan,
   one: Access,
   other: Access,
+  { branches }: TenantChanges,
   without: ReadonlySet<string> | null,
 ): Steps<ValueList> {
   let [count, checked, exact] = [0, 0, true];
@@ -174,7 +178,8 @@ function* findReadOnlyBy(
     return false;
   };
   for (const path of one.searchPaths(ROOT)) {
-    if (other.allowsAllBelow(path) === true || readAlike(one, other, path)) continue;
+    if (other.allowsAllBelow(path) === true) continue;
+    if (readAlike(one, other, path) && !branches.mayBeIn(ownedBranchOf(path) ?? path)) continue;
     yield* readableLeaves(reader, one, { path, as: '', until });
   }
   return { count, paths: paths.sort(), exact };

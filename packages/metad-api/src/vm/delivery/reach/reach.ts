@@ -14,6 +14,7 @@ import { REACH_FIELDS } from './reach-fields.ts';
 import { ReachedClients } from './reached-clients.ts';
 import { RefusedGuests } from './refused-guests.ts';
 import { findShownChanges } from './shown-changes.ts';
+import { findTenantChanges } from './tenant-changes.ts';
 
 // The reach of a write is whom it would affect: the hosts, addresses and ranges that would see other data or get other
 // access, and the guests that it would lock out. A preview with `reach=true` reports it. It takes a scan and perhaps
@@ -56,6 +57,8 @@ function* findReach(
   const refused = new RefusedGuests(scan, states, clusterRequests);
   yield* refused.find(reached);
   yield* reached.addReaders(yield* findShownChanges(scan, preview, operations));
+  const tenants = yield* findTenantChanges(scan, states, preview);
+  yield* reached.addTenantChanges(tenants);
   const emptyTargets = yield* findEmptyTargets(scan, preview);
   const areAccessChangesKnown = !preview.access.some(({ type }) => type === 'unknown');
   return {
@@ -67,7 +70,7 @@ function* findReach(
       refused: refused.count,
       refusedExact: refused.isCountExact && areAccessChangesKnown,
     },
-    ...(yield* findEffects(scan, states, preview, operations)),
+    ...(yield* findEffects(scan, states, preview, operations, tenants)),
     emptyTargets,
     warnings: [...refused.warnings(), ...emptyTargets.map(describeEmpty)],
   };

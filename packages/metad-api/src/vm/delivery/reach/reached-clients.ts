@@ -9,6 +9,7 @@ import { ChangedLeaves } from '../readers/changed-leaves.ts';
 import type { Guest } from '../scan/admission.ts';
 import type { Scan } from '../scan/scans.ts';
 import type { BeforeAndAfter } from './access-state.ts';
+import type { TenantChanges } from './tenant-changes.ts';
 
 const PAGE_NAMES = 128;
 
@@ -109,6 +110,14 @@ export class ReachedClients {
       this.ranges.add(range);
       return true;
     });
+  }
+
+  *addTenantChanges({ clients, ranges }: TenantChanges): Steps<void> {
+    for (const range of ranges) this.ranges.add(range);
+    for (const client of clients) {
+      this.#addClient(client);
+      if (this.#scan.meter.shouldYieldAfter(QUERY_COST)) yield;
+    }
   }
 
   /** A candidate's rules allow one of the leaves, but its tenant may still hide them. */

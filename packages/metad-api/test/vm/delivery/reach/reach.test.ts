@@ -253,6 +253,40 @@ test('an address is compared with what it reads now, whether from a host, a rang
   );
 });
 
+test('a change of a tenant shows the gains and losses of readers whose grants stay the same', async () => {
+  const node = await shop();
+  await node.write('PUT', '/v1/data', { nodes: { db: { key: 'x' } }, profiles: { base: { key: 'y' } } });
+  await node.write('PUT', '/v1/ranges/10.0.9.0/24@red', { mapping: { all: '/nodes/db' } });
+  await node.write('PUT', '/v1/profiles/base', {});
+  await node.write('PATCH', '/v1/hosts/plain', { profiles: ['base'] });
+  const summaryOf = ({ effects = [], reach }: WritePreview) => [
+    ...effects.map(({ host, range, gains, losses }) => `${host ?? range} +${gains.paths} -${losses.paths}`),
+    `${reach?.ranges} ranges`,
+  ];
+  const db = { addresses: ['10.0.0.7'], tenant: 'shop', takeData: true };
+  expect(summaryOf(await batch(node, { put: '/v1/hosts/db', value: db }))).toEqual([
+    '10.0.9.0/24@red + -/nodes/db/key',
+    'db +/nodes/db/key -',
+    '1 ranges',
+  ]);
+  await node.write('PUT', '/v1/hosts/db', db);
+  const red = { proxies: PROXIES, tenant: 'shop' };
+  expect(summaryOf(await preview(node, 'PUT /v1/networks-preview/red', red))).toEqual([
+    '10.0.9.0/24@red +/nodes/db/key -',
+    '1 ranges',
+  ]);
+  await node.write('PUT', '/v1/networks/red', red);
+  await node.write('PATCH', '/v1/hosts/plain', { tenant: 'shop', takeData: true });
+  const bank = { tenant: 'bank', takeData: true };
+  expect(summaryOf(await batch(node, { patch: '/v1/hosts/db', value: bank }))).toEqual([
+    '10.0.9.0/24@red + -/nodes/db/key',
+    '1 ranges',
+  ]);
+  const ofProfile = await batch(node, { put: '/v1/profiles/base', value: bank });
+  expect(summaryOf(ofProfile)).toEqual(['plain + -/profiles/base/key', '0 ranges']);
+  expect(ofProfile.reach?.hosts).toBe(1);
+});
+
 test('the lists of gains are bounded', async () => {
   const node = await shop();
   const leaves = Array.from({ length: 10_001 }, (_, n) => [`/large/${n}`, ''] as const);
