@@ -300,7 +300,7 @@ describe(`a single node, seed ${SEED}`, () => {
     edit(file, `UPDATE registry SET value = '{}' WHERE name = '${RANGES[1]}'`);
     edit(file, "UPDATE data SET value = 'wrong' WHERE path = '/nodes/web-1/key-0'");
     expect(await salvage(file)).toMatch(
-      /"\/nodes\/web-1\/key-0" of the table data is damaged.*confirm-restore/s,
+      /"\/nodes\/web-1\/key-0" of the table data is damaged.*its name may be damaged too.*confirm-restore/s,
     );
     const layered = () => cluster.metadata(1, '/self/config/key-0', '10.1.0.2');
     expect((await layered()).status).toBe(503);

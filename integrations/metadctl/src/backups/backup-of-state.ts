@@ -46,7 +46,7 @@ function describeFinding(finding: SalvageFinding): string {
   const row = `the row ${JSON.stringify(finding.key.join(' '))} of the table ${finding.table}`;
   return finding.type === 'corrected'
     ? `corrected a flipped bit in ${row}`
-    : `${row} is damaged, and its content is lost`;
+    : `${row} is damaged, and its content is lost; its name may be damaged too, so compare with a backup by running metadctl verify`;
 }
 
 /** Creates backups from the state and the log of a stopped node, even if that node refuses to start. */
