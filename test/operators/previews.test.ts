@@ -116,5 +116,5 @@ test('a preview shows only what its sender may read, and needs the scopes of the
     warnings: [],
     undo: true,
   });
-  expect((await preview('/')).status).toBe(403);
+  expect((await preview('')).status).toBe(403);
 });
