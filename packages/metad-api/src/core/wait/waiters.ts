@@ -1,5 +1,5 @@
 import { type Change, type Version, version } from '@metad/kv-store';
-import type { StateView } from '@metad/kv-store/internal';
+import { isReadDamage, type StateView } from '@metad/kv-store/internal';
 import { scheduler } from '../scheduler.ts';
 import { QUERY_COST } from '../steps.ts';
 import type { BootViews } from '../view/boot-views.ts';
@@ -322,6 +322,20 @@ export class Waiters {
     this.#isDeciding = false;
     // After `stop`, the state may be closed.
     if (this.#undecided.size === 0) return;
+    try {
+      this.#compareOldest();
+    } catch (error) {
+      if (!isReadDamage(error)) throw error;
+      // Outside a request, this error would stop the node. The client's own read reports the damage instead.
+      const [failed] = this.#undecided.keys();
+      if (failed !== undefined) this.#endAsChanged(failed);
+    }
+    this.#isDeciding = this.#undecided.size > 0;
+    if (this.#isDeciding) scheduler.add('steps', () => this.#decide());
+  }
+
+  /** Each watch stays the first of the undecided ones until its comparison is complete. */
+  #compareOldest(): void {
     this.#feed.read((view, version) => {
       // The effect of an unpublished change cannot be distinguished from a difference between the entitlements.
       if (version > this.#feed.publishedVersion) return this.#giveUpIfLate();
@@ -349,8 +363,6 @@ export class Waiters {
         if (comparison.isStepFull) break;
       }
     });
-    this.#isDeciding = this.#undecided.size > 0;
-    if (this.#isDeciding) scheduler.add('steps', () => this.#decide());
   }
 
   #giveUpIfLate(): void {

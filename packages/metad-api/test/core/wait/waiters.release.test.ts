@@ -1,6 +1,8 @@
 import { connect } from 'node:net';
+import { StoreError } from '@metad/kv-store';
 import { describe, expect, test, vi } from 'vitest';
 import { waitFor } from '../../../../../test/harness/wait-for.ts';
+import { EntitlementComparison } from '../../../src/core/wait/entitlement-comparison.ts';
 import { listening } from '../../support/listening.ts';
 import { JSON_TYPE, settle, TestNode } from '../../support/test-node.ts';
 
@@ -96,6 +98,23 @@ describe('one change that ends the waits of many', () => {
     expect(responses.map(({ status }) => status).toSorted()).toEqual([200, 500]);
     expect(failures).toEqual([new Error('the disk is gone')]);
     expect(node.apps.waiters()).toBe(0);
+  });
+
+  test('ends only the wait whose comparison finds a damaged row, and compares the others', async () => {
+    const node = await openNode();
+    const clients = ['10.1.0.2', '10.1.0.3', '10.1.0.4'] as const;
+    for (const client of clients) await node.allow(client, '/a');
+    const damaged = await node.hold('/?wait=true', { client: clients[0] });
+    const changed = await node.hold('/?wait=true', { client: clients[1] });
+    const unchanged = await node.hold('/a?wait=true', { client: clients[2] });
+    vi.spyOn(EntitlementComparison.prototype, 'compare').mockImplementationOnce(() => {
+      throw new StoreError('damaged', 'a row does not match its checksum', { damagedFile: 'state.db' });
+    });
+    const rules = clients.map((client) => [client, [{ path: '/', mode: 1 }]]);
+    await node.write('POST', '/v1/rule', Object.fromEntries(rules));
+    await waitFor(() => expect(node.apps.waiters()).toBe(1));
+    for (const held of [damaged, changed]) expect(await held.json()).toEqual({ a: '1', b: '2' });
+    expect(await unchanged.isAnswered()).toBe(false);
   });
 });
 
