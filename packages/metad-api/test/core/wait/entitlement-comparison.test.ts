@@ -1,3 +1,4 @@
+import { writeOf } from '@metad/kv-store';
 import { StateView } from '@metad/kv-store/internal';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { waitFor } from '../../../../../test/harness/wait-for.ts';
@@ -7,9 +8,12 @@ const HOSTS = Array.from({ length: 100 }, (_, i) => `10.2.0.${i + 1}`);
 const LEAVES = Object.fromEntries(Array.from({ length: 200 }, (_, i) => [`k${i}`, `${i}`]));
 
 /** Allows `/nodes`. A rule of its own gives each host a different entitlement. */
-function rulesOf(...more: readonly { path: string; mode: number }[]) {
+function rulesOf(...more: readonly { path: string; mode: 0 | 1 }[]) {
   return Object.fromEntries(
-    HOSTS.map((host) => [host, [{ path: '/nodes', mode: 1 }, { path: `/own/${host}`, mode: 1 }, ...more]]),
+    HOSTS.map((host) => [
+      host,
+      [{ path: '/nodes', mode: 1 }, { path: `/own/${host}`, mode: 1 }, ...more] as const,
+    ]),
   );
 }
 
@@ -52,8 +56,10 @@ describe('a write that changes the rules of all waiting clients', () => {
   test('is compared for a few hosts in each turn; unchanged views end no wait', async () => {
     const node = await openNode();
     const held = await holdAll(node);
-    const turns = await entitlementsByTurn(() =>
-      node.write('PUT', '/v1/rule', rulesOf({ path: '/none', mode: 0 })),
+    const rules = Object.entries(rulesOf({ path: '/none', mode: 0 }));
+    // A request would publish the change within a turn of the scheduler, which then runs a second step.
+    const turns = await entitlementsByTurn(async () =>
+      node.replica.applyAll([writeOf([{ type: 'setRules', rules }])]),
     );
     // Reading 200 leaves under both entitlements takes most of a step.
     expect(Math.max(...turns)).toBeLessThanOrEqual(2);
