@@ -70,8 +70,11 @@ describe.each([
     const before = lookInto(file, shown);
     expect(apply(state, remove('/'))).toEqual([{ type: 'applied', version: 2 }]);
     expect(lookInto(file, shown)).toEqual([]);
-    expect(apply(state, undo(2))).toEqual([{ type: 'applied', version: 3 }]);
+    // An undo that moves a table of rows back keeps nothing, so its result must say that it can't be undone.
+    const isFinal = limits === ALL_LARGE || undefined;
+    expect(apply(state, undo(2))).toEqual([{ type: 'applied', version: 3, isFinal }]);
     expect(lookInto(file, shown)).toEqual(before);
+    expect(apply(state, undo(3))[0]?.type === 'applied').toBe(!isFinal);
   });
 
   test('restores replaced values, removes new ones, and hides values again', () => {
