@@ -1,4 +1,5 @@
-import { expect, test } from 'vitest';
+import { TENANT_DATA_LEVEL, TENANT_RULE_LEVEL } from '@metad/kv-store/internal';
+import { describe, expect, test } from 'vitest';
 import { InProcessSite } from './site.ts';
 
 const [RED, GREEN, BLUE] = ['10.0.0.5@red', '10.0.0.5@green', '10.0.0.5@blue'];
@@ -92,4 +93,70 @@ test('a command leaves the overridden rules that it does not name', async () => 
     expect(await site.read(address, '/clusters/cl-1/env/a')).toBe('1');
   await site.must('host edit web --forbid /clusters/*/env');
   expect(await site.read('10.0.0.1', '/clusters/cl-1/env/a')).toBe(null);
+});
+
+test('the refusal of a wide grant offers to hide the other tenants', async () => {
+  const site = await twoTenants();
+  const refusalOf = async (flag: string) => (await site.run(`host add app ${BLUE} ${flag}`)).output;
+  expect(await refusalOf('--allow /nodes')).toMatch(/--expose.*future tenants.*--no-expose/);
+  expect(await refusalOf('--allow /nodes/db')).not.toContain('--no-expose');
+});
+
+test('explain says that a boot file is missing because its profile has another tenant', async () => {
+  const site = await InProcessSite.open();
+  await site.must(
+    `profile set base --cloud-init ${site.folderWith('user-data', '#!/bin/sh\n')}`,
+    `host add app ${BLUE} --tenant blue --profile base`,
+    'profile set base --tenant red',
+  );
+  expect(await site.must('explain app /nocloud/user-data')).toContain(
+    'the profile "base" belongs to another tenant',
+  );
+});
+
+test('an apply with several writes stores the data of a new host together with its tenant', async () => {
+  const site = await InProcessSite.open();
+  const others = Array.from({ length: 1000 }, (_, i) => [`h-${i}`, { addresses: [] }]);
+  const file = site.fileWith({
+    hosts: { ...Object.fromEntries(others), db: { addresses: [RED], tenant: 'red' } },
+    data: { nodes: { db: { secrets: { password: 'of-red' } } } },
+  });
+  expect(await site.must(`apply ${file} --yes`)).toContain('Done in 2 writes');
+  expect(await site.must('history /nodes/db')).toContain(`Version ${site.version} `);
+  expect(await site.read(RED, '/self/node/secrets/password')).toBe('of-red');
+});
+
+describe('a grant from before the upgrade', () => {
+  async function beforeUpgrade() {
+    const site = await InProcessSite.open(TENANT_DATA_LEVEL);
+    await site.must(
+      `host add db ${RED} --tenant red`,
+      'put /nodes/db/password of-red',
+      `host add monitor ${BLUE} --tenant blue --allow /nodes --expose`,
+    );
+    const upgrade = () => site.node.replica.applyAll([{ type: 'setFeatureLevel', level: TENANT_RULE_LEVEL }]);
+    return { site, upgrade };
+  }
+
+  test('is not reported or exported as hidden while the upgrade is unfinished', async () => {
+    const { site, upgrade } = await beforeUpgrade();
+    const listed = await site.run('exposure list');
+    expect(listed.output).toContain('finish the upgrade');
+    expect(listed.code).not.toBe(0);
+    const folder = site.folderWith('.keep', '');
+    await site.must(`export ${folder}`);
+    upgrade();
+    expect(await site.must(`apply ${folder} --yes`)).toContain('Nothing to change');
+    expect(await passwordsAt(site)).toEqual(['of-red']);
+  });
+
+  test('is confirmed by a write that the history lists, and that can be undone', async () => {
+    const { site, upgrade } = await beforeUpgrade();
+    upgrade();
+    const output = await site.must('exposure confirm monitor');
+    expect(output.match(/exposure monitor/g)).toHaveLength(1);
+    expect(await site.must('exposure list')).toMatch(/monitor +yes/);
+    await site.must(`${output.match(/undo \d+/)} --yes`);
+    expect(await site.must('exposure list')).toMatch(/monitor +no/);
+  });
 });

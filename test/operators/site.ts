@@ -15,9 +15,9 @@ export class InProcessSite {
   readonly #folder = mkdtempSync(join(tmpdir(), 'site-'));
   #endpoint = '';
 
-  static async open(): Promise<InProcessSite> {
+  static async open(level = MAX_FEATURE_LEVEL): Promise<InProcessSite> {
     const site = new InProcessSite();
-    site.node.replica.applyAll([{ type: 'setFeatureLevel', level: MAX_FEATURE_LEVEL }]);
+    site.node.replica.applyAll([{ type: 'setFeatureLevel', level }]);
     site.#endpoint = `127.0.0.1:${(await listening(site.node.apps.manage.listener)).port}`;
     onTestFinished(async () => {
       site.node.apps.stop();

@@ -11,6 +11,13 @@ const FLAGS: RemedyTexts = {
   exposeTenant: 'to allow that, pass --expose',
 };
 
+/** For a grant that covers all hosts or all profiles. Only the refusal of such a grant has both this remedy and a `path`. */
+const WIDE_GRANT_FLAGS: RemedyTexts = {
+  ...FLAGS,
+  exposeTenant:
+    'to allow that, pass --expose, which covers all future tenants too; to hide other tenants instead, pass --no-expose, or give metadctl apply an empty entry in exposures.yaml',
+};
+
 /**
  * Returns the details of a MetadError, or null. It avoids `instanceof`, which would import the API client: most
  * commands of metadctl don't load that module.
@@ -34,9 +41,10 @@ export function operationOf(error: Error): number | null {
  * Returns an error's message with the tool's own advice. It leaves out the position in the batch, which the user has
  * not seen.
  */
-export function refusalText(error: Error, wordings: RemedyTexts = FLAGS): string {
+export function refusalText(error: Error, wordings?: RemedyTexts): string {
   const details = detailsOf(error);
-  return details === null ? error.message : textOf(details, wordings);
+  if (details === null) return error.message;
+  return textOf(details, wordings ?? (details.path === undefined ? FLAGS : WIDE_GRANT_FLAGS));
 }
 
 /** Returns an error's message without the position of a refused operation. A failed condition keeps its position. */

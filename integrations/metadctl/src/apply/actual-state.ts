@@ -51,7 +51,8 @@ export interface ActualState {
   readonly ranges: ReadonlyMap<string, ManagedRange>;
   readonly networks: ReadonlyMap<string, ManagedNetwork>;
   readonly profiles: ReadonlyMap<string, ManagedProfile>;
-  readonly exposures: ReadonlyMap<string, Exposure>;
+  /** Null if the cluster does not store exposures yet. */
+  readonly exposures: ReadonlyMap<string, Exposure> | null;
   /** By the name of a host, or the path of a profile. */
   readonly bootFiles: ReadonlyMap<string, StoredFiles>;
 }
@@ -124,12 +125,12 @@ export async function readActualState(scope: ReadScope, session: ManageSession):
     const ranges = await readByName(scope.ranges, client.ranges.list({ signal }), ({ range }) => range);
     const networks = await readByName(scope.networks, client.networks.list({ signal }), ({ name }) => name);
     const profiles = await readProfiles();
-    // Nodes of 0.11.0 do not have this route.
+    // This route exists only from feature level 11.
     const exposures = await readByName(
       scope.exposures,
       client.exposures.list({ signal }),
       ({ reader }) => reader,
-    ).catch(onStatus(404, new Map<string, Exposure>()));
+    ).catch(onStatus(404, null));
     const owners = [
       ...[...hosts.values()].map((one) => [one.name, one.files] as const),
       ...[...profiles.values()].map((one) => [profilePathOf(one.name), one.files] as const),

@@ -36,7 +36,7 @@ export function withExposures(
   );
   for (const [reader, paths] of desired.exposures) {
     const owner = hostOf.get(reader) ?? reader;
-    const present = actual.exposures.get(reader) ?? actual.exposures.get(owner);
+    const present = actual.exposures?.get(reader) ?? actual.exposures?.get(owner);
     const step = stepOf(PHASE.access, planExposure(reader, present?.paths ?? {}, paths));
     const at = positions.get(owner) ?? -1;
     if (all[at] !== undefined) all[at] = joinSteps(all[at], step);
@@ -51,6 +51,8 @@ export function withExposures(
  */
 export function exportedExposures(actual: ActualState): [reader: string, paths: ExposedPaths][] {
   const { hosts, profiles, networks, ranges, addressesWithoutHost, exposures } = actual;
+  // Before the upgrade, every grant shows all that it covers, so an empty entry would withdraw access later.
+  if (exposures === null) return [];
   const hasTenants = [hosts, profiles, networks].some((all) =>
     [...all.values()].some(({ tenant }) => tenant),
   );

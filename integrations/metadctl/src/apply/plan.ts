@@ -1,5 +1,5 @@
 import { isMacClient, networkNameOf } from '@metad/kv-store/internal';
-import { dataPathOf, profileNameOf } from '@metad/kv-store/internal/vm';
+import { dataPathOf, ownedBranchOf, profileNameOf } from '@metad/kv-store/internal/vm';
 import type {
   BatchCondition,
   ManagedNetwork,
@@ -240,12 +240,14 @@ function expectUsableSessions({ hosts, networks, locations }: DesiredState): voi
 
 /**
  * Merges the steps of the records and of the data. A new host shares a step with its data, so that it never reads an
- * empty `/self`.
+ * empty `/self`, and so that other tenants can't read the data before the host gives it a tenant.
  */
 function mergeSteps(recordSteps: readonly Step[], data: Map<string, Step[]>): Step[] {
+  // The anchor of a host's data can be below the host's branch.
+  const byBranch = new Map([...data].map(([anchor, steps]) => [ownedBranchOf(anchor), steps]));
   const steps = recordSteps.map((step) => {
     const path = step.createdHost === undefined ? '' : dataPathOf(step.createdHost);
-    const stepsOfHostData = data.get(path);
+    const stepsOfHostData = byBranch.get(path);
     const last = stepsOfHostData?.at(-1)?.phase === PHASE.data ? stepsOfHostData.pop() : undefined;
     return last === undefined ? step : joinSteps(step, last);
   });

@@ -1,5 +1,6 @@
 import type { ExposedPaths, Exposure } from '@metad/metad-api/client';
 import { Command } from 'commander';
+import { recordDifferences } from '../../../operator-shared/src/differences.ts';
 import { describeExposed, planExposure } from '../../../operator-shared/src/exposures.ts';
 import { printable } from '../../../operator-shared/src/text.ts';
 import { parseWrittenPath } from '../framework/argument-parsers.ts';
@@ -69,14 +70,8 @@ async function change(
   const { items } = await session.client.exposures.page({ reader: name, signal: session.signal });
   const { reader, paths, confirmed }: Exposure = items[0] ?? { reader: name, paths: {}, confirmed: true };
   const plan = planExposure(reader, paths, edit(paths));
-  const confirmation = {
-    kind: 'record',
-    place: `exposure ${reader}`,
-    from: 'unconfirmed',
-    to: 'confirmed',
-  } as const;
-  const onlyConfirms = !confirmed && plan.differences.length === 0;
-  await write(onlyConfirms ? { ...plan, differences: [confirmation] } : plan, flags, session);
+  const confirmation = recordDifferences(`exposure ${reader}`, { unconfirmed: !confirmed }, {});
+  await write({ ...plan, differences: [...plan.differences, ...confirmation] }, flags, session);
 }
 
 function listCommand(): Command {

@@ -4,6 +4,7 @@ import { type Query, segmentOf, targetOf } from './exchange.ts';
 import { type Guard, isRecord, isTextOrNull, listOf, shapeOf } from './guards.ts';
 import { expectDocument, type ManageCalls, type ManageReadOptions, type WriteResult } from './manage-call.ts';
 import type { TreeWriteOptions } from './managed-tree.ts';
+import { MetadError } from './metad-error.ts';
 
 /**
  * The keys of `/self`. Each leads to a path of the data, to a list of paths that are merged (*layers*, of which later
@@ -51,6 +52,8 @@ export interface Collection<Item, Options> {
   readonly filtersOf?: (options: Partial<Options>) => Query;
   /** Checks the name of an item. Default: it must be one segment. */
   readonly pathOf?: (name: string) => string;
+  /** The message for status 404, if a node that has the route can respond with it. */
+  readonly whenMissing?: string;
 }
 
 const MAX_PAGE_ITEMS = 1000;
@@ -67,10 +70,12 @@ export class ManagedList<Item, Options extends PageOptions = PageOptions> {
 
   /** Returns one page of the list, with a `cursor` for reading the next page. The cursor is null on the last page. */
   async page(options: Partial<Options> = {}): Promise<Page<Item>> {
-    const { name, isItem, filtersOf } = this.collection;
+    const { name, isItem, filtersOf, whenMissing } = this.collection;
     const { pageSize: limit = MAX_PAGE_ITEMS, cursor } = checkOptions(options);
     const parameters = { ...filtersOf?.(options), limit, cursor };
     const { document, version } = await this.calls.get('/v1', name, parameters, options);
+    if (document === null && whenMissing !== undefined)
+      throw new MetadError('notFound', whenMissing, { status: 404, version });
     const expected = `a page of ${name}`;
     const page = expectDocument(document, hasCursor, expected);
     const items = expectDocument(Object(page)[name], listOf(isItem), expected);

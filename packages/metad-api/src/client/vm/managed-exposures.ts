@@ -19,12 +19,20 @@ export interface ExposureListOptions extends PageOptions {
   readonly reader?: string | undefined;
 }
 
+export const NO_EXPOSURES_YET =
+  'below feature level 11, the cluster stores no exposures, and each machine reads all that its grant covers; finish the upgrade of all nodes';
+
 const isExposure = shapeOf<Exposure>({ reader: isString, paths: isRecord, confirmed: isBoolean });
 
 /** `manage.exposures`. */
 export class ManagedExposures extends ManagedList<Exposure, ExposureListOptions> {
   constructor(calls: ManageCalls) {
-    super(calls, { name: 'exposures', isItem: isExposure, filtersOf: ({ reader }) => ({ reader }) });
+    super(calls, {
+      name: 'exposures',
+      isItem: isExposure,
+      filtersOf: ({ reader }) => ({ reader }),
+      whenMissing: NO_EXPOSURES_YET,
+    });
   }
 
   /** Replaces and confirms what a reader may see of other tenants. Without paths, it withdraws the exposure. */

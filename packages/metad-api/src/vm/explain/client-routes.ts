@@ -218,7 +218,7 @@ function* report(
     mapping: entitlement.mapping?.length ?? null,
     branches: branches.map((branch) => branchDocument(branch, entitlement, tenants)),
     truncated,
-    refusals: [...refusals, ...(isMissing ? bootRefusal(entitlement, path) : [])].map((refusal) =>
+    refusals: [...refusals, ...(isMissing ? bootRefusal(view, host, entitlement, path) : [])].map((refusal) =>
       record({ ...refusal }),
     ),
     answer,
@@ -226,10 +226,23 @@ function* report(
   return ok(document);
 }
 
-/** Returns a refusal if a known client gets 404 because it has no boot files. The request log gives the same reason. */
-function bootRefusal(entitlement: Entitlement, path: string): Refusal[] {
-  const reason = explainMissingBoot(entitlement, path);
-  if (reason === null) return [];
+/** Returns a refusal if a known client gets 404 because it has no boot files. It extends the reason in the request log. */
+function bootRefusal(
+  view: StateView,
+  host: string | null,
+  entitlement: Entitlement,
+  path: string,
+): Refusal[] {
+  const missing = explainMissingBoot(entitlement, path);
+  if (missing === null) return [];
+  const registry = view.registry();
+  const profiles = (host !== null && registry.host(host)?.profiles) || [];
+  const served = registry.servedProfiles(host ?? '', profiles);
+  const hidden = profiles.find((profile) => !served?.includes(profile));
+  const reason =
+    hidden === undefined
+      ? missing
+      : `${missing}; the profile ${JSON.stringify(hidden)} belongs to another tenant, and is not exposed to this host`;
   return [
     { cause: 'noBootFiles', status: STATUS_OF.notFound, certain: false, reason: `at this path: ${reason}` },
   ];

@@ -1,12 +1,12 @@
 import { createRoute } from '@hono/zod-openapi';
 import type { ContentCommand } from '@metad/kv-store';
-import { canonicalPath, findNameFault, type StateView } from '@metad/kv-store/internal';
+import { canonicalPath, findNameFault, type StateView, TENANT_RULE_LEVEL } from '@metad/kv-store/internal';
 import type { Exposure as StoredExposure } from '@metad/kv-store/internal/vm';
 import { HOST_NAME } from '@metad/kv-store/internal/vm/host-model';
 import { z } from 'zod';
-import type { Exposure } from '../../client/vm/managed-exposures.ts';
+import { type Exposure, NO_EXPOSURES_YET } from '../../client/vm/managed-exposures.ts';
 import { clientInAnySpelling } from '../../core/http/client-name.ts';
-import { badRequest, type Checked, ok, refuse } from '../../core/http/problem.ts';
+import { badRequest, type Checked, ok, type Problem, refuse } from '../../core/http/problem.ts';
 import { readRange } from '../../core/http/range.ts';
 import { badPath } from '../../core/http/target.ts';
 import {
@@ -94,9 +94,13 @@ const SET = createRoute({
   request: { ...WRITE_REQUEST, body: jsonBody(jsonDescribedBy(BODY)) },
 });
 
+/** An empty list would claim that no machine sees another tenant. Nodes of 0.11.0 respond with the same status. */
+const NOT_STORED_YET: Problem = { reason: 'notFound', message: NO_EXPOSURES_YET };
+
 /** `/v1/exposures`. */
 export function exposureRoutes(app: PortApp, parts: ManageParts): void {
   addReadRoute(app, LIST, parts, (c) => {
+    if (parts.feed.read((view) => view.featureLevel()) < TENANT_RULE_LEVEL) return respond(c, NOT_STORED_YET);
     const query = c.req.valid('query');
     return answerDocument(c, parts.scheduler, `exposures ${JSON.stringify(query)}`, (view) =>
       list(view, query),

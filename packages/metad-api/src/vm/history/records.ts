@@ -3,6 +3,7 @@ import { isAtOrBelow, ROOT } from '@metad/kv-store/internal';
 import {
   addressMembers,
   bootPathOf,
+  type Exposure,
   fileOwnerOf,
   type HostRecord,
   isFileAtOrBelow,
@@ -100,8 +101,10 @@ function recordDocument(kind: RecordKind, text: string): Document {
     case 'session':
     case 'tenant':
       return text;
-    case 'exposure':
-      return record(JSON.parse(text).paths);
+    case 'exposure': {
+      const { paths, unconfirmed }: Exposure = JSON.parse(text);
+      return record({ ...paths, ...(unconfirmed && { unconfirmed }) });
+    }
     case 'range':
       return record(grantDocument(JSON.parse(text)));
     case 'network':

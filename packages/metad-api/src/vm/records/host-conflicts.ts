@@ -5,6 +5,7 @@ import {
   MAX_HOST_ADDRESSES,
   MAX_HOST_CHARACTERS,
   MAX_HOST_ROWS,
+  ownedBranchOf,
   profilePathOf,
 } from '@metad/kv-store/internal/vm';
 import { unreachable } from '@metad/raft-core';
@@ -121,8 +122,9 @@ export function describeConflict(
       const message = mayRead
         ? `${describeReader(host)} has ${own ? `the tenant ${JSON.stringify(own)}` : 'no tenant'}, but ${effect}`
         : 'this write would show data of one tenant to another tenant';
+      const isWide = mayRead && cause === 'readsTenant' && ownedBranchOf(at) === null;
       return advised(
-        { reason: 'conflict', message },
+        detailed<Problem>({ reason: 'conflict', message }, isWide ? { path: at } : {}),
         'to allow that, use a batch with "expose": true',
         'exposeTenant',
       );
