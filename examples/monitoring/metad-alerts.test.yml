@@ -26,7 +26,7 @@ tests:
       - { series: 'metad_clock_skew_seconds{job="metad", instance="a"}', values: "-0.5x20" }
       - { series: 'metad_http_requests_total{job="metad", instance="a", status="200"}', values: "0+600x20" }
       - { series: 'metad_http_requests_total{job="metad", instance="a", status="503"}', values: "0+1x20" }
-      - { series: 'metad_waiters{job="metad", instance="a"}', values: "70x20" }
+      - { series: 'metad_waiters{job="metad", instance="a"}', values: "50x20" }
       - { series: 'metad_waiters_limit{job="metad", instance="a"}', values: "100x20" }
       - { series: 'metad_commit_seconds_bucket{job="metad", instance="a", le="0.5"}', values: "0+60x20" }
       - { series: 'metad_commit_seconds_bucket{job="metad", instance="a", le="+Inf"}', values: "0+60x20" }
