@@ -2,7 +2,7 @@ import type { Handovers } from '../../apply/tables/change.ts';
 import { networkNameOf } from '../../commands/client.ts';
 import type { Grant } from '../../commands/grant.ts';
 import { dataPathOf } from '../commands/registry.ts';
-import { branchOfRecord, type Exposure, OWNED_AREAS } from '../commands/tenants.ts';
+import { branchOfRecord, type Exposure, OWNED_AREAS, recordOfBranch } from '../commands/tenants.ts';
 import type { HostEdits } from '../hosts/host-edits.ts';
 import { exposureText, Readers } from './readers.ts';
 
@@ -60,6 +60,19 @@ export class TenantEdits {
       all.map((one): [string, string] => [path, one]),
     );
     records.record('exposure', reader, exposureText(edit(pairs), unconfirmed));
+  }
+
+  /** The readers with an exposure that get another tenant. Call it after `decide` for these branches. */
+  handedOverReaders(branches: Iterable<string>): string[] {
+    const { records } = this.hosts;
+    const networks = this.#changedNetworks();
+    const inNetworks = (networks.length > 0 ? records.stored.names('exposure', ALL) : []).filter(
+      (reader) => !this.after.registered(reader) && networks.includes(networkNameOf(reader)),
+    );
+    const hosts = Array.from(branches, recordOfBranch)
+      .flatMap(([kind, name]) => (kind === 'host' && records.before('exposure', name) ? name : []))
+      .filter((name) => this.before.ofReader(name) !== this.after.ofReader(name));
+    return [...hosts, ...inNetworks];
   }
 
   /** The branches whose tenant may differ after the write: those of changed records, and of hosts that inherit from them. */

@@ -55,6 +55,9 @@ export class TenantPlan {
         this.#planOwner(branch, taken.has(branch)) ?? this.#checkNetworks(branch, put.has(branch));
       if (conflict !== null) return conflict;
     }
+    // The operator has exposed data to the earlier tenant, not to the next one.
+    for (const reader of this.#exposes ? [] : this.#edits.handedOverReaders(branches))
+      hosts.records.record('exposure', reader, null);
     const listed = new Set<string>();
     for (const one of this.#operations) {
       if (one.type !== 'setExposure') continue;

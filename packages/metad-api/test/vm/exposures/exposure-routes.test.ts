@@ -95,6 +95,32 @@ test('a profile that passes to another tenant is no longer served', async () => 
   expect(await both()).toEqual(['of-red', 'of-red']);
 });
 
+test.for([
+  ['host', 'PATCH /v1/hosts/app', { tenant: 'green', takeData: true }],
+  ['address', 'PATCH /v1/networks/blue', { tenant: 'green' }],
+] as const)('the next tenant of this %s does not inherit its exposure', async ([kind, request, body]) => {
+  const { must, watch, blueSees } = await open();
+  await (kind === 'host'
+    ? watch({ peer: '/nodes/db' })
+    : must(`PUT /v1/mapping/${BLUE}`, { peer: '/nodes/db' }));
+  await must('PUT /v1/hosts/db', DB);
+  await must(`PUT /v1/exposures/${kind === 'host' ? 'app' : BLUE}`, { paths: { '/nodes/db': ['red'] } });
+  expect(await blueSees()).toBe('of-red');
+  const { version } = await must(request, body);
+  expect(await blueSees()).toBe(null);
+  await must('POST /v1/undo', { version });
+  expect(await blueSees()).toBe('of-red');
+});
+
+test('a host keeps its exposure when only its network changes hands', async () => {
+  const { must, watch, blueSees } = await open();
+  await watch({ peer: '/nodes/db' });
+  await must('PUT /v1/hosts/db', DB);
+  await must('PUT /v1/exposures/app', { paths: { '/nodes/db': ['red'] } });
+  await must('PATCH /v1/networks/blue', { tenant: 'green' });
+  expect(await blueSees()).toBe('of-red');
+});
+
 test('an undo returns data to their tenant, or is refused', async () => {
   const { must, refused, watch, blueSees } = await open();
   await watch({ peer: '/nodes/db' });
