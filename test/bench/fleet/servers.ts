@@ -60,10 +60,11 @@ export class FleetNode implements Server {
     return node;
   }
 
-  static async startPrevious(dir: string): Promise<FleetNode> {
+  static async startPrevious(dir: string, flags: string[] = []): Promise<FleetNode> {
     const release = PREVIOUS_RELEASE.version;
     const node = new FleetNode(1, join(dir, release), await reservePorts(3));
     [node.name, node.options] = [`metad ${release}`, { script: buildPreviousRelease().metad }];
+    node.#flags = flags;
     await node.#start();
     return node;
   }

@@ -75,7 +75,9 @@ export const CASES: Readonly<Record<string, Case>> = {
 
 /** Sends the same requests to this build and to the previous release at the same moment, so noise affects both alike. */
 export async function measureReadCosts({ dir, scale, only = '' }: SuiteOptions): Promise<void> {
-  const nodes = [await FleetNode.start(dir), await FleetNode.startPrevious(dir)];
+  // A consistency check would begin at another time on each node.
+  const flags = ['--compare_interval', '0'];
+  const nodes = [await FleetNode.start(dir, 1, flags), await FleetNode.startPrevious(dir, flags)];
   for (const node of nodes) {
     await node.register({ from: 0, count: 1 });
     await send('PUT', `${urlOf(node.manage)}/v1/profiles/web`, PROFILE);

@@ -61,10 +61,12 @@ async function measureFirstRead({ dir, passes, scale }: SuiteOptions): Promise<[
   };
   const measurePass = async (block: number) => {
     const own = await costOf(node, block);
+    // A response is cached at its second request.
+    await costOf(node, block);
     return {
       'node:http': await costOf(bare, block),
       '+ admission, cache hit, request log, metrics': await costOf(node, block),
-      '+ rules, mapping, new entries in cache and log': await costOf(node, block + 1, '/self/cluster'),
+      '+ rules, mapping, client record, entry in the log': await costOf(node, block + 1, '/self/cluster'),
       '+ read, verify and render 12 values': own,
       '+ a new connection': await costOf(node, block + 2, '/self', 'new'),
     };
