@@ -188,3 +188,32 @@ func TestImportedDataStayOthersWhileTheyAreIgnored(t *testing.T) {
 		t.Error("expected them to stay adopted only if the state has them, and the configuration does not")
 	}
 }
+
+func TestAHostManagesItsExposureOnlyWithTheAttribute(t *testing.T) {
+	const put = `{"put":"/v1/exposures/web","value":{"paths":`
+	of := func(tenants string) object { return object{"/nodes": list(tenants)} }
+	for name, c := range map[string]struct {
+		before, after any
+		present       object
+		written       string
+	}{
+		"no attribute":        {nil, nil, of("red"), ""},
+		"the same tenants":    {of("red blue"), of("red blue"), of("blue red"), ""},
+		"the attribute comes": {nil, of("red"), object{}, put + `{"/nodes":["red"]}}}`},
+		"drift":               {of("red"), of("red"), of("blue red"), put + `{"/nodes":["red"]}}}`},
+		"a withdrawal":        {of("red"), object{}, of("red"), put + `{}}}`},
+		"an empty attribute":  {nil, object{}, of("red"), put + `{}}}`},
+	} {
+		node := nodeWithHost(t, "10.0.0.1", "default")
+		node.set("/v1/exposures", object{"exposures": []any{object{"reader": "web", "paths": c.present}}})
+		before, after := connected("10.0.0.1", "-"), connected("10.0.0.1", "-")
+		before["expose"], after["expose"] = c.before, c.after
+		host := &instance{kind: hostKind, state: hostState(before), config: after}
+		plan, apply := start(t, node), start(t, node)
+		if plan.refreshAndPlan(host); plan.errors == "" && !reflect.DeepEqual(host.planned, host.state) {
+			apply.apply(host)
+		}
+		expectText(t, name, plan.errors+apply.errors, "")
+		expectText(t, name, node.written(), c.written)
+	}
+}
