@@ -312,4 +312,20 @@ export function hostFlows(stage: Stage): void {
     for (const ip of ['10.34.0.1', '10.34.0.2'])
       expect(await client.preview({ ip, path: '/nodes/ruby/key' })).toMatchObject({ value: 'of ruby' });
   });
+
+  test('withdraws an exposure, and keeps the grant', async () => {
+    const { client, tab } = stage;
+    const read = () => client.preview({ ip: '10.35.0.1', path: '/nodes/opal/key' });
+    await client.hosts.put('opal', { addresses: [], tenant: 'opal', data: { key: 'of opal' } });
+    const host = { addresses: ['10.35.0.1'], tenant: 'onyx', mapping: { other: '/nodes/opal' } };
+    await client.batch({ do: [{ put: '/v1/hosts/onyx', value: host }], expose: true });
+    expect(await read()).toMatchObject({ value: 'of opal' });
+    await tab.go('#/hosts/onyx');
+    await tab.sees('/nodes/opal of opal');
+    await tab.button('Withdraw').click();
+    await tab.dialog.getByRole('button', { name: 'Withdraw' }).click();
+    await tab.page.getByText('The client may see data of other tenants').waitFor({ state: 'detached' });
+    expect(await read()).not.toMatchObject({ value: 'of opal' });
+    expect(await client.hosts.get('onyx')).toMatchObject({ value: { mapping: host.mapping } });
+  });
 }
