@@ -120,6 +120,17 @@ export class Tenants {
     });
   }
 
+  /** Whether the rule for tenants lets a reader see this leaf, whose branch has `tenant`. */
+  showsLeaf(reader: string, leaf: string, tenant: string): boolean {
+    if (tenant === '' || tenant === this.ofReader(reader)) return true;
+    const names = segmentsOf(leaf);
+    const coversLeaf = (path: string): boolean =>
+      segmentsOf(path).every((name, at) => at < names.length && (name === '*' || name === names[at]));
+    return Object.entries(this.exposedTo(reader)).some(
+      ([path, tenants]) => includesTenant(tenants, tenant) && coversLeaf(path),
+    );
+  }
+
   #parsed(text: string | null): OwnerRecord | null {
     if (text !== this.#last.text) this.#last = { text, owner: JSON.parse(text ?? 'null') };
     return this.#last.owner;

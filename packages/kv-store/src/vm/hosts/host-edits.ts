@@ -4,13 +4,14 @@ import type { Recording } from '../../apply/history/prior-values.ts';
 import type { ChangedRows } from '../../apply/tables/change.ts';
 import type { ClientRows } from '../../apply/tables/client-rows.ts';
 import { DEFAULT_NETWORK, networkNameOf } from '../../commands/client.ts';
-import { TENANT_DATA_LEVEL } from '../../commands/feature-level.ts';
+import { TENANT_DATA_LEVEL, TENANT_RULE_LEVEL } from '../../commands/feature-level.ts';
 import { NO_GRANT } from '../../commands/grant.ts';
 import type { Version } from '../../commands/version.ts';
 import { inHostOrder } from '../commands/host-addresses.ts';
 import { hostNamedBy } from '../commands/host-model.ts';
 import { fileOwnerOf, PROFILES, profileNameOf } from '../commands/profile.ts';
 import { type Binding, type HostRecord, MAX_HOST_ADDRESSES } from '../commands/registry.ts';
+import { ownedBranchOf, Tenants } from '../commands/tenants.ts';
 import type { RecordEdits } from '../registry/record-edits.ts';
 import { type IndexKind, indexName, mayHaveProfiles } from '../registry/registry-view.ts';
 import { noteLeftData } from './tenant-data.ts';
@@ -246,9 +247,20 @@ export class HostEdits {
    */
   #followSeed(name: string): void {
     const host = this.host(name);
-    if (host === null) return;
-    const instanceId = this.records.stored.instanceIdOf(host);
+    if (!host?.followsSeed) return;
+    const shows = (client: string, leaf: string) => this.#shows(host.isRegistered ? name : client, leaf);
+    const instanceId = this.records.stored.seededInstanceId(host.addresses, shows) ?? host.instanceId;
     if (instanceId !== host.instanceId) this.#setWithoutHistory(name, { ...host, instanceId });
+  }
+
+  /** Whether a reader may see a leaf after this write. */
+  #shows(reader: string, leaf: string): boolean {
+    const branch = ownedBranchOf(leaf);
+    if (branch === null || this.#featureLevel < TENANT_RULE_LEVEL) return true;
+    const planned = new Tenants((kind, name) => this.records.get(kind, name));
+    // The tenant that data keeps after the removal of its host is planned later, so the stored state supplies it.
+    const tenant = planned.ofBranch(branch) || this.records.stored.tenants().ofBranch(branch);
+    return planned.showsLeaf(reader, leaf, tenant);
   }
 
   /**

@@ -13,7 +13,7 @@ import {
   SESSION_MODES,
   type SessionMode,
 } from '../commands/registry.ts';
-import { Tenants } from '../commands/tenants.ts';
+import { ownedBranchOf, Tenants } from '../commands/tenants.ts';
 
 /**
  * The kinds of index rows in the table `registry`. They follow from the records, mappings and rules, and have no
@@ -268,9 +268,12 @@ export class RegistryView {
 
   /**
    * The first instance id in the seeds of these clients. A seed is the branch of the data that the key `cloud-init`
-   * points to.
+   * points to. It skips an id that belongs to another tenant. A write passes its own `shows` for its planned records.
    */
-  seededInstanceId(clients: readonly string[]): string | undefined {
+  seededInstanceId(
+    clients: readonly string[],
+    shows = (client: string, leaf: string): boolean => this.#shows(client, leaf),
+  ): string | undefined {
     const { seedKey, leaf } = this.#statements;
     for (const client of clients) {
       // The full path of the instance id in the mapping tree. `key` is the mapping key at or above that path.
@@ -279,11 +282,19 @@ export class RegistryView {
       if (key === undefined || target === undefined) continue;
       // A key may lead to several paths (layers), of which the last one wins.
       for (const layer of targetsOf(target).toReversed()) {
-        const found = leaf.get({ key: canonicalPath(layer + whole.slice(key.length)) });
-        if (found !== undefined) return found;
+        const path = canonicalPath(layer + whole.slice(key.length));
+        const found = leaf.get({ key: path });
+        if (found !== undefined && shows(client, path)) return found;
       }
     }
     return undefined;
+  }
+
+  #shows(client: string, leaf: string): boolean {
+    const branch = ownedBranchOf(leaf);
+    if (branch === null || !this.hasTenants()) return true;
+    const tenants = this.tenants();
+    return tenants.showsLeaf(this.readerOf(client), leaf, tenants.ofBranch(branch));
   }
 
   #parsed<T>(kind: RowKind, name: string): T | undefined {
