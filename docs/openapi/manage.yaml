@@ -285,6 +285,33 @@ components:
         - reader
         - paths
         - confirmed
+    LeftoverPage:
+      type: object
+      properties:
+        leftovers:
+          type: array
+          items:
+            $ref: "#/components/schemas/Leftover"
+        cursor:
+          type:
+            - string
+            - "null"
+      required:
+        - leftovers
+        - cursor
+    Leftover:
+      type: object
+      properties:
+        path:
+          type: string
+        tenant:
+          type: string
+        owned:
+          type: boolean
+      required:
+        - path
+        - tenant
+        - owned
     HostPage:
       type: object
       properties:
@@ -10449,6 +10476,127 @@ paths:
             application/yaml:
               schema:
                 $ref: "#/components/schemas/ExposurePage"
+        default:
+          description: The request failed. The body describes the error
+          headers:
+            X-Metad-RequestID:
+              description: The ID of the request in the audit, error and debug logs
+              schema:
+                type: string
+            X-Metad-Version:
+              description: The version of the state that the request read or created, if any
+              schema:
+                type: string
+            Retry-After:
+              description: Seconds after which a retry may succeed
+              schema:
+                type: string
+            WWW-Authenticate:
+              description: The required authentication scheme. It is sent with status 401
+              schema:
+                type: string
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Problem"
+            application/yaml:
+              schema:
+                $ref: "#/components/schemas/Problem"
+            text/plain; charset=utf-8:
+              schema:
+                type: string
+  /v1/leftovers:
+    get:
+      operationId: listLeftovers
+      tags:
+        - exposures
+      summary: List the hosts and the data that keep an earlier tenant
+      security:
+        - {}
+        - token:
+            - read
+        - token:
+            - rules
+      parameters:
+        - name: Accept
+          in: header
+          description: The format of the response. Without this header, the response is plain text
+          schema:
+            type: string
+            default: application/json
+        - name: X-Metad-Version
+          in: header
+          description: The minimum version that the response must have, like the query parameter min_version
+          schema:
+            type: string
+        - schema:
+            type: integer
+            minimum: 1
+            maximum: 999999999
+          required: false
+          name: limit
+          in: query
+        - schema:
+            type: string
+          required: false
+          name: cursor
+          in: query
+        - schema:
+            type: string
+            description: Format JSON with line breaks; "false" turns it off
+          required: false
+          description: Format JSON with line breaks; "false" turns it off
+          name: pretty
+          in: query
+        - schema:
+            type: string
+            enum:
+              - local
+              - linearizable
+          required: false
+          name: consistency
+          in: query
+        - schema:
+            type: integer
+            minimum: 0
+            maximum: 9007199254740991
+            format: int64
+          required: false
+          name: min_version
+          in: query
+        - schema:
+            type: string
+            pattern: ^(?:\d+(?:\.\d+)?)?$
+          required: false
+          name: max_lag
+          in: query
+      responses:
+        "200":
+          description: A page of branches
+          headers:
+            X-Metad-RequestID:
+              description: The ID of the request in the audit, error and debug logs
+              schema:
+                type: string
+            X-Metad-Version:
+              description: The version of the state that the request read or created, if any
+              schema:
+                type: string
+            ETag:
+              description: The value to send in If-Match or If-None-Match in a later request. Not every response has an ETag
+              schema:
+                type: string
+            X-Metad-Stale:
+              description: '"true" if the request has consistency=local and the node is stale. Send X-Metad-Stale: refuse to get 503 instead'
+              schema:
+                type: string
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/LeftoverPage"
+            application/yaml:
+              schema:
+                $ref: "#/components/schemas/LeftoverPage"
         default:
           description: The request failed. The body describes the error
           headers:

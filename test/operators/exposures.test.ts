@@ -63,6 +63,75 @@ test('an export gives another cluster the same exposures, and the same hidden gr
   expect(await passwordsAt(copy)).toEqual([]);
 });
 
+test('an export does not show another cluster the data of a removed host or profile', async () => {
+  const [site, copy] = [await twoTenants(), await InProcessSite.open()];
+  await site.must(
+    `host add monitor ${BLUE} --tenant blue --allow /nodes --allow /profiles --no-expose`,
+    'profile set base --tenant red',
+    'put /profiles/base/password of-red',
+    'host remove db --yes',
+    'profile remove base --yes',
+  );
+  const folder = site.folderWith('.keep', '');
+  const output = await site.must(`export ${folder}`);
+  await copy.must(`apply ${folder} --yes`);
+  expect(await passwordsAt(copy)).toEqual([]);
+  expect(await copy.read(BLUE, '/profiles/base/password')).toBe(null);
+  expect(output).toMatch(/omit the data of 2 .*\/nodes\/db/);
+  expect(await site.must(`apply ${folder} --prune /nodes --yes`)).toContain('Nothing to change');
+  // The omission ends when the data has a host again.
+  await site.must(`host add db ${RED} --tenant red`, `export ${folder} --force`);
+  await copy.must(`apply ${folder} --yes`);
+  expect([await copy.read(RED, '/nodes/db/password'), await passwordsAt(copy)]).toEqual(['of-red', []]);
+});
+
+test('an export keeps the tenant of a host whose network has passed to another tenant', async () => {
+  const [site, copy] = [await InProcessSite.open(), await InProcessSite.open()];
+  await site.must(
+    'network set red --tenant red',
+    `host add db ${RED}`,
+    'put /nodes/db/password of-red',
+    'network set red --tenant blue --yes',
+    `host add monitor ${BLUE} --tenant blue --allow /nodes --no-expose`,
+  );
+  expect(await passwordsAt(site)).toEqual([]);
+  const folder = site.folderWith('.keep', '');
+  await site.must(`export ${folder}`);
+  expect(await copy.run(`apply ${folder} --yes`)).toEqual({
+    code: 4,
+    output: expect.stringContaining('--expose'),
+  });
+  expect(await passwordsAt(copy)).toEqual([]);
+  await copy.must(`apply ${folder} --expose --yes`);
+  await site.must(`apply ${folder} --yes`);
+  for (const one of [site, copy])
+    expect([await one.read(RED, '/nodes/db/password'), await passwordsAt(one)]).toEqual(['of-red', []]);
+});
+
+test("a host inherits the instance id of another tenant's seed only if the seed is exposed to it", async () => {
+  const site = await twoTenants();
+  await site.must('put /nodes/db/seed/meta-data/instance-id id-of-red');
+  const mapping = { 'cloud-init': '/nodes/db/seed' };
+  for (const [name, address, tenant, paths, inherits] of [
+    ['hidden', '10.0.0.1@blue', 'blue', {}, false],
+    ['exposed', '10.0.0.2@blue', 'blue', { '/nodes/db/seed': ['red'] }, true],
+    ['sibling', '10.0.0.3@blue', 'red', {}, true],
+  ] as const) {
+    await site.node.write('POST', '/v1/batch', {
+      do: [
+        { put: `/v1/hosts/${name}`, value: { addresses: [address], tenant, mapping } },
+        { put: `/v1/exposures/${name}`, value: { paths } },
+      ],
+    });
+    const { hosts } = await site.manage('/v1/hosts?instance_id=id-of-red');
+    await site.node.write('PATCH', `/v1/hosts/${name}`, { cloudInit: { 'user-data': '#cloud-config\n' } });
+    const seen = await site.read(address, '/latest/meta-data/instance-id');
+    expect(seen, name).toMatch(inherits ? /^id-of-red$/ : /^i-/);
+    expect(hosts.length, name).toBe(inherits ? 1 : 0);
+    await site.must(`host remove ${name} --yes`);
+  }
+});
+
 test('--take-over of a table takes addresses, but no data of another tenant', async () => {
   const site = await twoTenants();
   const table = `${site.folderWith('hosts.csv', `name,address,tenant\ndb,${BLUE},blue\n`)}/hosts.csv`;

@@ -72,6 +72,7 @@ const EXAMPLES: Readonly<Record<'manage' | 'cluster', Readonly<Record<string, re
       { at: '10.0.8.0/24@red', body: { paths: { '/nodes': ['blue'] } }, status: 409 },
     ],
     'GET /v1/exposures': [{ at: '?reader=10.0.8.0/24@red' }],
+    'GET /v1/leftovers': [{}],
     'DELETE /v1/exposures/{name}': [{ at: '10.0.8.0/24@red' }],
     'GET /v1/ranges/{name}': [{ at: '10.0.8.0/24@red' }, { at: '10.0.8.0/24', status: 404 }],
     'GET /v1/ranges': [{ at: '?network=red' }],

@@ -10,6 +10,7 @@ import {
   writeDurably,
 } from '@metad/kv-store/internal';
 import { BOOT_FILES, bootPathOf } from '@metad/kv-store/internal/vm/host-model';
+import { formatYaml } from '../../../operator-shared/src/files/format-yaml.ts';
 import { parseTree } from '../../../operator-shared/src/files/parse-tree.ts';
 import { plural, printable } from '../../../operator-shared/src/text.ts';
 import { matcherOf } from '../data/selection.ts';
@@ -22,6 +23,7 @@ import type { ManageSession } from '../framework/manage-command.ts';
 import { type ActualState, type ReadScope, readActualState } from './actual-state.ts';
 import { possiblyEnrolledOwner } from './enrolled-data.ts';
 import { type FolderContent, filesOf } from './export-layout.ts';
+import { LEFTOVERS_FILE, protectLeftovers, readLeftovers } from './leftovers.ts';
 
 export interface ExportFlags {
   readonly exclude?: readonly string[];
@@ -57,11 +59,15 @@ export async function exportTo(folder: string, flags: ExportFlags, session: Mana
     session,
   );
   const permanent = new Map([...all.values].filter(([path]) => !all.leased.has(path)));
-  const actual = withoutEnrolled({ ...all, values: permanent });
+  const { actual, omitted } = protectLeftovers(
+    withoutEnrolled({ ...all, values: permanent }),
+    await readLeftovers(session),
+  );
   expectKnownFields(actual);
   expectMatches(flags.exclude ?? [], all);
   expectNoExcludedBootFile(exclude, actual);
   const files = filesOf(actual, exclude);
+  if (omitted.length > 0) files.set(LEFTOVERS_FILE, formatYaml(omitted));
   try {
     // `apply` refuses a folder with this marker, so create it first and remove it after all files are synced.
     const marker = join(folder, UNFINISHED);
@@ -80,6 +86,10 @@ export async function exportTo(folder: string, flags: ExportFlags, session: Mana
   if (enrolled > 0)
     session.warn(
       `the files omit ${plural(enrolled, 'enrolled host')} (registered automatically), including their data and boot files; to save everything, use metadctl backup`,
+    );
+  if (omitted.length > 0)
+    session.warn(
+      `the files omit the data of ${omitted.length} of the tenants' removed hosts and profiles, such as ${printable(omitted[0] ?? '')}, because another cluster would show it to other tenants. ${LEFTOVERS_FILE} lists the paths; to save everything, use metadctl backup`,
     );
   if (session.client.version !== version)
     session.warn(
@@ -149,7 +159,8 @@ function isExported(file: string): boolean {
  */
 function earlierExclusions(folder: string, files: readonly string[]): string[] {
   const desired = new DesiredState();
-  for (const file of files.filter((name) => name.startsWith('exclude')).map((name) => join(folder, name)))
+  const ofOperator = files.filter((name) => name.startsWith('exclude') && name !== LEFTOVERS_FILE);
+  for (const file of ofOperator.map((name) => join(folder, name)))
     addSection(desired, 'exclude', parseTree(readUserText(file), file));
   return desired.exclude;
 }

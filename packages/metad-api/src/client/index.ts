@@ -137,6 +137,7 @@ export type {
   ExposedPaths,
   Exposure,
   ExposureListOptions,
+  Leftover,
   ManagedExposures,
 } from './vm/managed-exposures.ts';
 export {

@@ -38,7 +38,7 @@ import { ManagedList, ManagedRecords } from './managed-records.ts';
 import { ManagedTree, type TreeWriteOptions } from './managed-tree.ts';
 import { Audience } from './vm/delivery.ts';
 import { Fleet } from './vm/delivery-activity.ts';
-import { ManagedExposures } from './vm/managed-exposures.ts';
+import { isLeftover, type Leftover, ManagedExposures } from './vm/managed-exposures.ts';
 import { ManagedGateways } from './vm/managed-gateways.ts';
 import { isUnnamedClient, ManagedHosts, type UnnamedClient } from './vm/managed-hosts.ts';
 import { ManagedIdentity } from './vm/managed-identity.ts';
@@ -127,6 +127,8 @@ export class MetadManageClient {
   readonly ranges: ManagedRecords<ManagedRange, RangeSettings, RangeListOptions>;
   /** What machines may see of other tenants. */
   readonly exposures: ManagedExposures;
+  /** The hosts and the data that keep an earlier tenant. */
+  readonly leftovers: ManagedList<Leftover>;
   readonly networks: ManagedNetworks;
   readonly gateways: ManagedGateways;
   readonly identity: ManagedIdentity;
@@ -158,6 +160,7 @@ export class MetadManageClient {
       isItem: isUnnamedClient,
     });
     this.exposures = new ManagedExposures(this.#calls);
+    this.leftovers = new ManagedList(this.#calls, { name: 'leftovers', isItem: isLeftover });
     this.ranges = new ManagedRecords(this.#calls, RANGES);
     this.networks = new ManagedNetworks(this.#calls, NETWORKS);
     this.gateways = new ManagedGateways(this.#calls);

@@ -22,6 +22,17 @@ export interface ExposureListOptions extends PageOptions {
 export const NO_EXPOSURES_YET =
   'below feature level 11, the cluster stores no exposures, and each machine reads all that its grant covers; finish the upgrade of all nodes';
 
+/** A branch that keeps a tenant which no setting shows, because its host or profile is gone, or its network changed hands. */
+export interface Leftover {
+  /** `/nodes/NAME` or `/profiles/NAME`. */
+  readonly path: string;
+  readonly tenant: string;
+  /** Whether a registered host or a profile has the branch. */
+  readonly owned: boolean;
+}
+
+export const isLeftover = shapeOf<Leftover>({ path: isString, tenant: isString, owned: isBoolean });
+
 const isExposure = shapeOf<Exposure>({ reader: isString, paths: isRecord, confirmed: isBoolean });
 
 /** `manage.exposures`. */

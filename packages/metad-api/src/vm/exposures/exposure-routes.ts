@@ -4,7 +4,7 @@ import { canonicalPath, findNameFault, type StateView, TENANT_RULE_LEVEL } from 
 import type { Exposure as StoredExposure } from '@metad/kv-store/internal/vm';
 import { HOST_NAME } from '@metad/kv-store/internal/vm/host-model';
 import { z } from 'zod';
-import { type Exposure, NO_EXPOSURES_YET } from '../../client/vm/managed-exposures.ts';
+import { type Exposure, type Leftover, NO_EXPOSURES_YET } from '../../client/vm/managed-exposures.ts';
 import { clientInAnySpelling } from '../../core/http/client-name.ts';
 import { badRequest, type Checked, ok, type Problem, refuse } from '../../core/http/problem.ts';
 import { readRange } from '../../core/http/range.ts';
@@ -56,11 +56,13 @@ const EXPOSURE = z
     confirmed: z.boolean(),
   } satisfies WideShapeOf<Exposure>)
   .meta({ id: 'Exposure' });
+const LEFTOVER = z
+  .object({ path: z.string(), tenant: z.string(), owned: z.boolean() } satisfies WideShapeOf<Leftover>)
+  .meta({ id: 'Leftover' });
+const PAGE_QUERY = z.object({ limit: LIMIT.optional(), cursor: z.string().optional(), ...READ_QUERY });
 const LIST_QUERY = z.object({
   reader: z.string().optional().describe('List only the exposure of this host, address or range'),
-  limit: LIMIT.optional(),
-  cursor: z.string().optional(),
-  ...READ_QUERY,
+  ...PAGE_QUERY.shape,
 });
 
 const LIST = createRoute({
@@ -74,6 +76,17 @@ const LIST = createRoute({
   responses: documentResponses(
     'A page of exposures',
     pageSchema('exposures', EXPOSURE).meta({ id: 'ExposurePage' }),
+  ),
+});
+const LIST_LEFTOVERS = createRoute({
+  ...LIST,
+  path: '/v1/leftovers',
+  operationId: 'listLeftovers',
+  summary: 'List the hosts and the data that keep an earlier tenant',
+  request: { query: queryOf(PAGE_QUERY) },
+  responses: documentResponses(
+    'A page of branches',
+    pageSchema('leftovers', LEFTOVER).meta({ id: 'LeftoverPage' }),
   ),
 });
 const DELETE = createRoute({
@@ -97,13 +110,19 @@ const SET = createRoute({
 /** An empty list would claim that no machine sees another tenant. Nodes of 0.11.0 respond with the same status. */
 const NOT_STORED_YET: Problem = { reason: 'notFound', message: NO_EXPOSURES_YET };
 
-/** `/v1/exposures`. */
+/** `/v1/exposures` and `/v1/leftovers`. */
 export function exposureRoutes(app: PortApp, parts: ManageParts): void {
   addReadRoute(app, LIST, parts, (c) => {
     if (parts.feed.read((view) => view.featureLevel()) < TENANT_RULE_LEVEL) return respond(c, NOT_STORED_YET);
     const query = c.req.valid('query');
     return answerDocument(c, parts.scheduler, `exposures ${JSON.stringify(query)}`, (view) =>
       list(view, query),
+    );
+  });
+  addReadRoute(app, LIST_LEFTOVERS, parts, (c) => {
+    const query = c.req.valid('query');
+    return answerDocument(c, parts.scheduler, `leftovers ${JSON.stringify(query)}`, (view) =>
+      listLeftovers(view, query),
     );
   });
   const change = (c: PortContext, value?: JsonValue) => {
@@ -160,4 +179,22 @@ function* list(
   }
   const last = only ? undefined : names[pageSize(limit) - 1];
   return ok(record({ exposures, cursor: last === undefined ? null : cursorOf(last) }));
+}
+
+function* listLeftovers(
+  view: StateView,
+  { cursor, limit }: z.output<typeof PAGE_QUERY>,
+): Steps<Checked<Document>> {
+  const [registry, meter] = [view.registry(), new StepMeter()];
+  const paths = registry.names('tenant', { after: nameIn(cursor ?? ''), limit: pageSize(limit) });
+  const leftovers: Document[] = [];
+  for (const path of paths) {
+    const tenants = registry.tenants();
+    const owner = tenants.owner(path);
+    const owned = owner !== null && owner.isRegistered !== false;
+    leftovers.push(record({ path, tenant: tenants.ofBranch(path), owned }));
+    if (meter.shouldYieldAfter(3 * QUERY_COST, path.length)) yield;
+  }
+  const last = paths[pageSize(limit) - 1];
+  return ok(record({ leftovers, cursor: last === undefined ? null : cursorOf(last) }));
 }
