@@ -111,7 +111,7 @@ export function explainFailure(
   else if (results.length > 0) outcome = done;
   else outcome = isRefusal(error) ? 'nothing was written' : REPEAT;
   const message = `${withoutOperation(error)}; ${outcome}`;
-  if (hasUnknownOutcome && Object(error).kind !== 'unknownOutcome') return unavailable(printable(message));
+  if (hasUnknownOutcome) return unavailable(printable(message));
   if (statusOf(error) === 409) return conflict(printable(message));
   error.message = message;
   return error;

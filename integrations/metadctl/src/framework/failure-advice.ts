@@ -3,6 +3,10 @@ import type { Command } from 'commander';
 
 /** Returns the sentences to append to the error of a request to `--endpoints`: the outcome and the next step. */
 export function failureAdvice(command: Command, error: MetadError, hasSentWrite: boolean): string[] {
+  if (error.kind === 'unknownOutcome' && error.mayHaveApplied)
+    return [
+      'The outcome is unknown, because the request may have been applied; check the result before you run the command again',
+    ];
   if (error.kind !== 'unavailable') return [];
   // These commands read before they write, so without a quorum their error is about a read.
   const isWriteCommand = command.options.some(({ long }) => long === '--dry_run');
