@@ -62,7 +62,7 @@ export function profileFlows(stage: Stage): void {
     await tab.go('#/hosts/app-1');
     await tab.button('Edit host').click();
     await tab.field('Profiles').fill('base, web');
-    await save('Save', 'profiles of host app-1', 'of the tenant "<b>acme</b>"');
+    await save('Save', 'profiles of host app-1', '/profiles/base/ntp');
     await tab.region('Boot files').getByText('It comes from the profile web.').waitFor();
     await tab.region('Mapping').getByText('/self/profile').first().waitFor();
     await tab.expectAccessible();
