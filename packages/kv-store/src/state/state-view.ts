@@ -162,7 +162,7 @@ export class StateView {
     }
     const rows = firstPage({ key: path, from, to, limit });
     // `firstPage` does not verify that the path itself has no value, which matters only if nothing is below it.
-    return this.#leavesOf(rows.length > 0 ? rows : leaf.all({ key: path }));
+    return this.#leavesOf(rows.length > 0 || limit === 0 ? rows : leaf.all({ key: path }));
   }
 
   /** Verifies the rows here, because the view would pass a second copy of each row to JavaScript. */
