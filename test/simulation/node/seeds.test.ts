@@ -1,7 +1,8 @@
 import { execFile } from 'node:child_process';
 import crypto from 'node:crypto';
 import { syncBuiltinESMExports } from 'node:module';
-import timers from 'node:timers/promises';
+import timers from 'node:timers';
+import promisedTimers from 'node:timers/promises';
 import { promisify } from 'node:util';
 import { describe, expect, test, vi } from 'vitest';
 import { SYSTEM_RUNTIME } from '../../../packages/cluster-api/src/process/runtime.ts';
@@ -74,8 +75,8 @@ describe('a seed', () => {
         });
       }
     };
-    watch(globalThis, 'setTimeout', 'setInterval', 'setImmediate');
-    watch(timers, 'setTimeout', 'setInterval', 'setImmediate');
+    for (const owner of [globalThis, timers, promisedTimers])
+      watch(owner, 'setTimeout', 'setInterval', 'setImmediate');
     watch(AbortSignal, 'timeout');
     watch(performance, 'now');
     watch(process.hrtime, 'bigint');
