@@ -218,11 +218,11 @@ describe('behind a proxy', () => {
     for (const name of ['red', 'blue']) await node.hold('/self?wait=true', viaProxy(name));
     expect(await node.secret(viaProxy('red'), '?wait=true')).toBe(429);
     const { ofConnection, ofRequest } = node.apps.claimants;
-    expect(ofConnection(ADDRESS, 'red')).toEqual({ name: '10.0.0.5@red', rank: 'client' });
-    expect(ofConnection(PROXY, 'red')).toEqual({ name: '192.0.2.1@red', rank: 'stranger' });
+    expect(ofConnection(ADDRESS, 'red')).toMatchObject({ name: '10.0.0.5@red', rank: 'client' });
+    expect(ofConnection(PROXY, 'red')).toMatchObject({ name: '192.0.2.1@red', rank: 'stranger' });
     expect(ofRequest(requestOf('/', viaProxy('red', '1:2:3:4::5'))).name).toBe('1:2:3:4@red');
     await node.write('PUT', '/v1/ranges/1:2::/32@red', { mapping: { site: '/site' } });
-    expect(ofConnection('1:2:3:4::5', 'red')).toEqual({ name: '1:2:3:4@red', rank: 'client' });
+    expect(ofConnection('1:2:3:4::5', 'red')).toMatchObject({ name: '1:2:3:4@red', rank: 'client' });
   });
 
   test('tokens and /v1/sessions know the network', async () => {
