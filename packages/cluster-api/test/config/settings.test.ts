@@ -159,8 +159,9 @@ function configOf(words: readonly string[]): NodeConfig {
   return outcome.config;
 }
 
+const prefersSnapshot = () => false;
 const raftOf = (config: NodeConfig): RaftConfig =>
-  raftConfig(config, { node: config.id, instance: 'one', cluster: 'a cluster' }, () => false);
+  raftConfig(config, { node: config.id, instance: 'one', cluster: 'a cluster' }, prefersSnapshot);
 
 const standard = configOf([]);
 
