@@ -17,6 +17,7 @@ const SUMMARIES: Readonly<Record<string, string>> = {
   erase: 'Permanently erase old values, such as a leaked secret',
   host: 'Manage the registered machines that read metadata',
   profile: 'Manage the cloud-init files and data that hosts share',
+  exposure: 'Manage which machines see data of other tenants',
   explain: 'Show which paths a host can read, and why',
   readers: 'List who can read a path',
   requests: 'Show the latest metadata requests of clients',
