@@ -81,6 +81,8 @@ const PROFILE: Step = ['PUT /v1/profiles/base', { data: DATA }];
 const RANGE: Step = ['PUT /v1/ranges/10.0.8.0/24', { mapping: { config: '/a' } }];
 const HOST: Step = ['PUT /v1/hosts/web', { addresses: ['10.0.7.1'] }];
 const ADDRESS: Step = ['PUT /v1/hosts/web/addresses/10.0.7.2'];
+const MONITOR: Step = ['PUT /v1/hosts/monitor', { addresses: ['10.0.7.9'], mapping: { db: '/nodes/db' } }];
+const EXPOSURE: Step = ['PUT /v1/exposures/monitor', { paths: { '/nodes/db': ['red'] } }];
 const NETWORK: Step = ['PUT /v1/networks/green', { maxLag: 5 }];
 const ISSUER: Step = ['PUT /v1/identity', { issuer: 'https://id.example.com', algorithms: ['ES256'] }];
 const CERTIFICATE: Step = ['PUT /v1/credentials/ci', { scopes: { read: true }, certificate: true }];
@@ -121,6 +123,11 @@ const STORIES: Readonly<Record<string, () => Story | Promise<Story>>> = {
   'DELETE /v1/hosts/{name}/addresses/{address}': () => ({
     ...removed(ADDRESS, '/v1/hosts/web'),
     before: [HOST, ADDRESS],
+  }),
+  'PUT /v1/exposures/{name}': () => ({ ...created(EXPOSURE, '/v1/exposures'), before: [MONITOR] }),
+  'DELETE /v1/exposures/{name}': () => ({
+    ...removed(EXPOSURE, '/v1/exposures'),
+    before: [MONITOR, EXPOSURE],
   }),
   'DELETE /v1/reports/{name}': () => ({ before: [HOST], write: ['DELETE /v1/reports/web'], reversal: [] }),
   'POST /v1/batch': () => ({
