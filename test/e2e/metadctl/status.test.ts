@@ -47,7 +47,7 @@ test.for([
     await waitUntil(() => foreign.log.includes('metad is up'), 'the node to listen');
     const { code, output } = await status();
     expect(code, output).toBe(0);
-    expect(output).toMatch(/^3 .* voter( +-){7} +node 1 is not connected to it$/m);
+    expect(output).toMatch(/^3 .* voter( +-){10} +node 1 is not connected to it$/m);
     expect(output).toMatch(/^the cluster stops if another voter fails$/m);
     expect(output.match(/^\d .* leader /gm), 'the rest is shown').toHaveLength(1);
   } finally {

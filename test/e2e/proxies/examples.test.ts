@@ -114,7 +114,7 @@ describe.each(EXAMPLES)('behind $file', (example) => {
     await expectGuestServed();
   });
 
-  test("a client's own X-Forwarded-For names nobody, and gets no session token", async () => {
+  test("a client's own X-Forwarded-For gets no data and no session token", async () => {
     const askToken = (headers: object) =>
       ask(GUEST, {
         method: 'PUT',
@@ -125,7 +125,7 @@ describe.each(EXAMPLES)('behind $file', (example) => {
     for (const claim of [NEIGHBOR, GUEST, '127.0.0.1', '', ',', ['', NEIGHBOR]]) {
       const headers = { 'X-Forwarded-For': claim };
       expect((await askToken(headers)).status, `"${claim}"`).toBe(403);
-      expect((await ask(GUEST, { headers })).text).toBe('guest');
+      expect((await ask(GUEST, { headers })).status, `"${claim}"`).toBe(403);
       expect((await ask('127.0.0.1', { headers })).status).toBe(404);
     }
   });
