@@ -152,6 +152,9 @@ test('a host that stops asking stays behind, however long the wait outlasts --ac
 
 test('a member that is down is named, and its restart leaves its hosts unknown', async () => {
   const id = cluster.idOf(LEARNER);
+  const overwritten = version;
+  version = Number(await ok('put /roles/web/port 83 -o value'));
+  await readAt(1, HOSTS['web-2']);
   await cluster.stop(LEARNER);
   const { code, output } = await run(`rollout ${version} --timeout 1s -o value`);
   expect(code).toBe(1);
@@ -169,6 +172,9 @@ test('a member that is down is named, and its restart leaves its hosts unknown',
   );
   await waitUntil(async () => restarted.test(await ok(`rollout ${version}`)), 'the link to the learner');
   await ok(`rollout ${version} --applied`);
+  // The second of these responses is built from the cache. Neither shows the overwritten value.
+  for (const name of ['web-2', 'web-1'] as const) await readAt(LEARNER, HOSTS[name], '/self/role/port');
+  expect(await ok(`rollout ${overwritten}`)).toMatch(/^unknown +web-1 /m);
 });
 
 test('a removed member takes its requests with it', async () => {

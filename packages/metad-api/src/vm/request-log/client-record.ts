@@ -136,7 +136,8 @@ export class PathEntry implements TokenAndProxy {
     const { sentVersion } = this;
     if (version <= sentVersion) return;
     this.sentVersion = version;
-    if (sameSince !== null && sameSince <= sentVersion) return;
+    // A node knows no change from before its start, so `sameSince` says nothing about the time before the first response.
+    if (sentVersion > 0 && sameSince !== null && sameSince <= sentVersion) return;
     // Unlike a spread, `concat` allocates no spare capacity.
     if (sentVersion > 0)
       this.earlierVersions = this.earlierVersions.slice(1 - MAX_EARLIER_VERSIONS).concat(this.sameSince);
