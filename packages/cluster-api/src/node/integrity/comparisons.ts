@@ -343,7 +343,8 @@ export class Comparisons {
       if (round !== null && serves(round, waiter)) {
         // A newer consistency check is ending this one, which has found no difference so far. A caller that needs all
         // members then waits for the newer one, because slow members may not have reported yet.
-        const isCutShort = isSuperseded && waiter.trusted === null && round.verdict.result === 'equal';
+        const isCutShort =
+          isSuperseded && waiter.trusted === null && ['equal', 'alone'].includes(round.verdict.result);
         const isEnough = waiter.needsAll
           ? isOver('members') && !isCutShort
           : round.isDecided || isOver('voters');

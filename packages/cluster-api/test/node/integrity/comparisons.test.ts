@@ -8,7 +8,7 @@ import { FAKEABLE_RUNTIME } from '../../support/fakeable-runtime.ts';
 
 const [SECOND, MINUTE, HOUR] = [1000, 60_000, 3_600_000];
 
-/** Nodes whose log is a list of times. Node 1 leads, and the first three vote. */
+/** Nodes whose log is a list of times. Node 1 leads, and by default the first three vote. */
 class World {
   readonly nodes = new Map<NodeId, FakeNode>();
   readonly comparedAt: number[] = [];
@@ -16,10 +16,10 @@ class World {
   /** The leader's view of its log and its peers. */
   progress = { committed: 0, lastLog: { index: 0 }, peers: new Map<number, { state: string }>() };
 
-  constructor(size: number, { intervalMs = 6 * HOUR, level = 6 } = {}) {
+  constructor(size: number, { intervalMs = 6 * HOUR, level = 6, voters = 3 } = {}) {
     const ids = Array.from({ length: size }, (_, at) => nodeId(at + 1));
     this.membership = {
-      configs: [ids.slice(0, 3)],
+      configs: [ids.slice(0, voters)],
       nodes: new Map(ids.map((id) => [id, { addr: '', instance: 'first' }])),
     };
     for (const id of ids) this.nodes.set(id, new FakeNode(this, id, intervalMs, level));
@@ -196,6 +196,21 @@ test('a confirmation does not wait for a slow node, a full comparison does, up t
   expect(answers[1]).toEqual(['agrees', 'agrees', 'agrees', 'absent']);
   expect(world.comparedAt).toHaveLength(1);
 });
+
+test.for([1, 3])(
+  'with %i voters, a full comparison still waits for the learners if another begins',
+  async (voters) => {
+    const world = new World(voters + 2, { intervalMs: 0, voters });
+    await world.start(...world.nodes.keys());
+    for (const id of [voters + 1, voters + 2]) world.node(id).hashMs = 10 * SECOND;
+    const full = world.node(1).comparisons.compare();
+    await vi.advanceTimersByTimeAsync(2 * SECOND);
+    void world.node(1).comparisons.confirm();
+    await vi.advanceTimersByTimeAsync(MINUTE);
+    expect(world.comparedAt).toHaveLength(2);
+    expect([...((await full)?.verdict.nodes.values() ?? [])]).toEqual(Array(voters + 2).fill('agrees'));
+  },
+);
 
 test('a comparison that trusts a voter is not cut short by the next one', async () => {
   const world = new World(4, { intervalMs: 0 });
