@@ -138,8 +138,11 @@ test('all machines are lost, and one command restores the cluster at other addre
   const files = await site.files(...THREE);
   expect(await site.run(`metadctl cluster restore ${SHARE} --yes`)).toEqual(refusal(/has a quorum.*--force/));
   const restore = `metadctl cluster restore ${SHARE} 10.0.0.4 10.0.0.5 10.0.0.2 ${PACKAGE}`;
-  await lab.ok('10.0.0.2', 'systemctl kill');
-  await lab.ok('10.0.0.3', 'systemctl kill; touch /etc/asks-for-password');
+  // The leader stops last. Otherwise, an election could leave an entry on node 1 that the restore would warn about.
+  const leadsSecond = /^2 +\S+ +leader/m.test(await site.ok('metadctl status'));
+  for (const address of leadsSecond ? ['10.0.0.3', '10.0.0.2'] : ['10.0.0.2', '10.0.0.3'])
+    await lab.ok(address, 'systemctl kill');
+  await lab.ok('10.0.0.3', 'touch /etc/asks-for-password');
   expect(await site.run(restore)).toEqual(
     refusal(new RegExp(`${checksum}.*pass it with --checksum`, 's'), 2),
   );
