@@ -13,6 +13,8 @@ import { TestNode } from '../../support/test-node.ts';
 
 const CLIENTS = 120;
 const GIVE_UP_MS = 8000;
+/** The time of a query below `/slow`, which has no values. */
+const SLOW_QUERY_MS = 15;
 const clientOf = (n: number) => `10.1.0.${n + 1}`;
 const nextTurn = () => new Promise((resolve) => setImmediate(resolve));
 
@@ -24,7 +26,7 @@ const stored = storedOnce((replica) => {
   writeMany({ replica }, '/medium', 'x'.repeat(4096), 24);
   writeMany({ replica }, '/many', 'x', 4000);
   const leaves = Array.from({ length: CLIENTS }, (_, n) =>
-    ['big', 'huge', 'medium', 'many'].map(
+    ['big', 'huge', 'medium', 'many', 'slow'].map(
       (name) => [`/${clientOf(n)}/${name}/own-${n}`, `/${name}`] as const,
     ),
   ).flat();
@@ -43,7 +45,7 @@ function slowNode(msPerValue: number, parts = {}) {
     const page = readPage.apply(this, args);
     if (args[0] !== 'data') return page;
     valuesRead += page.length;
-    node.clock.advance(page.length * msPerValue);
+    node.clock.advance(page.length * msPerValue + (String(args[1]).startsWith('/slow/') ? SLOW_QUERY_MS : 0));
     return page;
   };
   onTestFinished(() => {
@@ -197,9 +199,7 @@ test('a queued read is refused at its deadline, although newer reads keep arrivi
   for (const end = node.clock.now() + GIVE_UP_MS; node.clock.now() < end; node.clock.advance(20)) {
     for (let n = 0; n < 3; n += 1) {
       const start = node.clock.now();
-      const small = node.metadata(`/self/medium?pretty=true`, {
-        client: clientOf(30 + (delays.length % 90)),
-      });
+      const small = node.metadata(`/self/slow/own-30/${delays.length}`, { client: clientOf(30) });
       delays.push(small.then(() => node.clock.now() - start));
     }
     await nextTurn();
