@@ -11,8 +11,8 @@ let total = 0;
  * A suspend shows as a jump of the wall clock against the monotonic clock, whereas slewing changes the rates of both.
  * Setting the wall clock forward looks the same, and only makes a deadline pass early.
  */
-export function suspendedMs(): number {
-  const jumpMs = Date.now() - performance.now() - wallAheadMs;
+export function suspendedMs(now = performance.now()): number {
+  const jumpMs = Date.now() - now - wallAheadMs;
   if (Math.abs(jumpMs) > TOLERANCE_MS) {
     wallAheadMs += jumpMs;
     total += Math.max(jumpMs, 0);

@@ -84,7 +84,8 @@ export class Staleness {
 
   /** The clock for the age of barriers. It includes suspends, during which other nodes may have committed writes. */
   now(): number {
-    return this.#clock.now() + (this.#clock.suspendedMs?.() ?? 0);
+    const now = this.#clock.now();
+    return now + (this.#clock.suspendedMs?.(now) ?? 0);
   }
 
   /** This node shows everything that was committed before this time of `now`. */

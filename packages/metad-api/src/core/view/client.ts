@@ -63,8 +63,8 @@ export class Client implements Cached {
   #owner: Owner | null | undefined;
   #standing: Standing | undefined;
   #entitlement: Entitlement | null = null;
-  /** Whether `#entitlement` is meant only for a first read: see `entitlementForSelf`. */
-  #isDraft = false;
+  /** The grant of `#entitlement`, if that is meant only for a first read: see `entitlementForSelf`. */
+  #draftOf: OwnGrant | null = null;
   /** The entitlements before the client's last changes, newest first. */
   #earlier = NO_PERIODS;
 
@@ -104,7 +104,7 @@ export class Client implements Cached {
   /** The entitlement at this version, if that needs no query. A draft has no `boot`. */
   knownEntitlement(version: Version, allowsDraft = false): Entitlement | null {
     if (this.name === null) return NO_ENTITLEMENT;
-    return (allowsDraft || !this.#isDraft) && this.#holdsAt(version) ? this.#entitlement : null;
+    return (allowsDraft || this.#draftOf === null) && this.#holdsAt(version) ? this.#entitlement : null;
   }
 
   entitlementIn(view: StateView): Entitlement {
@@ -131,7 +131,7 @@ export class Client implements Cached {
   }
 
   dropDraft(): void {
-    if (this.#isDraft) this.#entitlement = null;
+    if (this.#draftOf !== null) this.#entitlement = this.#draftOf = null;
   }
 
   /** Forgets what no long poll can need anymore. Returns whether the record still knows anything of use. */
@@ -148,11 +148,11 @@ export class Client implements Cached {
     const name = this.name ?? '';
     const version = view.version();
     this.#moveTo(version);
-    const grant = readOwnGrant(view, name);
+    const grant = this.#draftOf ?? readOwnGrant(view, name);
     const draft = mayBeDraft ? clients.draftOf(this, grant, view) : null;
     const entitlement = draft ?? clients.reader.read(view, name, grant);
     this.#entitlement = entitlement;
-    this.#isDraft = draft !== null;
+    this.#draftOf = draft && grant;
     this.#from = this.#until = version;
     this.#source = sharedSourceOf(name, entitlement);
     this.#standing = standingOf(entitlement);
@@ -174,14 +174,14 @@ export class Client implements Cached {
     if (this.#holdsAt(version)) return;
     const entitlement = this.#entitlement;
     if (this.#epoch !== this.#clients.epoch) this.#earlier = NO_PERIODS;
-    else if (entitlement !== null && !this.#isDraft) {
+    else if (entitlement !== null && this.#draftOf === null) {
       const period = { entitlement, from: this.#from, until: this.#until };
       this.#earlier = [period, ...this.#earlier].slice(0, MAX_EARLIER);
     }
     this.#epoch = this.#clients.epoch;
     this.#from = this.#until = version;
     this.#owner = this.#standing = undefined;
-    this.#entitlement = this.#source = null;
+    this.#entitlement = this.#draftOf = this.#source = null;
   }
 
   /** Also extends the span. Only published changes prove that a client is unchanged. */

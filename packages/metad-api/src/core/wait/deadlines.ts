@@ -4,8 +4,8 @@ import { suspendedMs } from '../../client/suspended-time.ts';
 export interface Clock {
   /** Milliseconds since an arbitrary start. Never decreases. */
   now(): number;
-  /** The total time that `now` may have missed while the machine was suspended. Default: 0. */
-  suspendedMs?(): number;
+  /** The total time that the present value of `now` may have missed while the machine was suspended. Default: 0. */
+  suspendedMs?(now: number): number;
   /** Calls `run` about every `intervalMs` until the returned function is called. Does not keep the process alive. */
   every(intervalMs: number, run: () => void): () => void;
 }
