@@ -54,6 +54,7 @@ import { measureTree } from './suites/tree.mjs';
 import { measureWaits } from './suites/waits.mjs';
 import { measureWakes } from './suites/wake.ts';
 import { measureWrites } from './suites/write.mjs';
+import { measureWriteCosts } from './suites/write-costs.ts';
 
 const CORE = fileURLToPath(new URL('../../packages/raft-core/bench/bench.mjs', import.meta.url));
 
@@ -72,6 +73,7 @@ const SUITES = {
   first: measureFirstReads,
   'read-stages': measureReadStages,
   'read-costs': measureReadCosts,
+  'write-costs': measureWriteCosts,
   read: measureReads,
   fleet: measureFleet,
   profiles: measureProfiles,
@@ -109,6 +111,7 @@ const SUITES = {
 const DEFAULT_SUITES = ['write', 'read', 'waits', 'tree', 'large', 'core'];
 const WITH_CASES = [
   'read-costs',
+  'write-costs',
   'app-cluster',
   'patches',
   'scaling',
@@ -125,6 +128,7 @@ const USAGE = `usage: npm run bench -- [suite …] [options]
 suites (default: ${DEFAULT_SUITES.join(', ')})
   write       durable writes, compared with etcd (if it is on the PATH), bare Node.js and single SQLite transactions
   register    registrations of new hosts, compared with transactions of etcd (if it is on the PATH)
+  write-costs  the CPU time of writes, registrations, batches and deletions on three nodes, compared with release ${COMPARED_RELEASE}
   wake        from a write until a waiter on another node has it, compared with a watch of etcd (if it is on the PATH)
   agent       metad-agent's memory, idle CPU, and time from a write to the replaced file, compared with confd (if the
               variable BENCH_CONFD names its binary); needs Go

@@ -52,6 +52,7 @@ const TABLES = {
   ...(whyNoPreviousRelease() === null && {
     join: ['100 hosts', '10 learners at once', 'one host and'],
     'read-costs': ['CPU µs per host', 'first read, new connection', 'wake and poll', 'five boot files'],
+    'write-costs': ['CPU µs of three nodes', 'new hosts', 'named credential', 'deletions of hosts'],
     release: ['peak RSS', 'CPU of a cached read', 'time of a backup'],
   }),
   learners: ['learners that join', 'learners that follow', 'learners with a waiter'],
