@@ -7,7 +7,7 @@
 
 export { KEPT_LIMITS } from './apply/history/kept-values.ts';
 export { MIN_SKIP, SkippedVersions } from './apply/history/skipped-versions.ts';
-export type { StoredLease } from './apply/leases/lease-rows.ts';
+export { isHeld, type LeaseCounts, type StoredLease } from './apply/leases/lease-rows.ts';
 export { readBackupPlaces } from './apply/settings/backup-records.ts';
 export * from './apply/settings/rejoin-records.ts';
 export type { OwnerChanges } from './apply/tables/change.ts';

@@ -268,6 +268,8 @@ const EXAMPLES: Readonly<Record<'manage' | 'cluster', Readonly<Record<string, re
       { at: 'locks/a', body: { ttl: 600, holder: 'me' } },
       { at: 'locks/a', body: { ttl: 600 }, status: 409 },
     ],
+    'GET /v1/leased': [{}],
+    'GET /v1/leased/{path}': [{ at: 'locks?limit=1' }],
     'GET /v1/leases': [{}],
     'GET /v1/leases/{path}': [{ at: 'locks?limit=1' }],
     'PUT /v1/leases/{path}': [{ at: 'locks/a?token=1', status: 412 }],

@@ -36,3 +36,6 @@ export const MAX_LEASE_MS = 24 * 60 * 60 * 1000;
 export const MAX_LEASE_VALUES = 1000;
 /** How far the lease clock may lag when a command is appended. An acquisition or a renewal adds this to the duration. */
 export const LEASE_CLOCK_LAG_MS = 50;
+
+/** A step of the lease clock covers at most this fraction of a long lease's duration. An election loses at most one step. */
+export const LEASE_STEPS = 30;

@@ -71,7 +71,14 @@ export type {
   NewCredential,
   OwnCredential,
 } from './managed-credentials.ts';
-export type { AcquireOptions, HeldLease, Lease, ManagedLeases } from './managed-leases.ts';
+export type {
+  AcquireOptions,
+  HeldLease,
+  Lease,
+  LeasedValue,
+  LeaseStatus,
+  ManagedLeases,
+} from './managed-leases.ts';
 export type {
   Grant,
   ManagedList,

@@ -2,7 +2,13 @@ import type { CallOptions } from './call.ts';
 import { AMOUNT, check, checkOptions, type Rule, TEXT } from './checks.ts';
 import { targetOf, writtenPath } from './exchange.ts';
 import { isNumber, isString, isTextOrNull, listOf, shapeOf } from './guards.ts';
-import { expectDocument, type ManageCalls, type ManageReadOptions } from './manage-call.ts';
+import {
+  expectDocument,
+  type ManageCalls,
+  type ManageReadOptions,
+  type WriteOptions,
+  type WriteResult,
+} from './manage-call.ts';
 import type { PageBody } from './managed-records.ts';
 import { MetadError } from './metad-error.ts';
 import { pause } from './node-ring.ts';
@@ -17,6 +23,23 @@ export interface Lease {
   readonly holder: string;
   /** The duration in seconds. */
   readonly ttl: number;
+}
+
+/** A lease as a reader sees it. A node of release 0.11.0 sends only the fields of `Lease`. */
+export interface LeaseStatus extends Lease {
+  /** About how many seconds the lease lasts without another renewal. */
+  readonly remaining?: number;
+  /** The holder names of the clients that wait for the lease, the next one first. */
+  readonly waiters?: readonly string[];
+  /** The paths of the lease's values, as far as this client may read them. */
+  readonly values?: readonly string[];
+}
+
+/** A value that is deleted when its lease ends. */
+export interface LeasedValue {
+  readonly path: string;
+  /** The name of the lease, or null if this client may not read that lease. */
+  readonly lease: string | null;
 }
 
 /** A lease that this client holds, and renews until it is lost or released. */
@@ -55,6 +78,10 @@ const NOTICE_PART = 0.1;
 /** The part of the duration between two attempts to renew. */
 const RETRY_PART = 0.025;
 const OUTAGE_PAUSE_MS = 100;
+const LEASE_ID: Rule = [
+  'an object with a name and a token',
+  shapeOf({ name: isString, token: Number.isInteger }),
+];
 const TTL_MS: Rule = ['1000 to 86400000', (ms) => typeof ms === 'number' && ms >= 1000 && ms <= 86_400_000];
 
 /** `manage.leases`. A lease serves as a lock, as an election, and as a time to live for values. */
@@ -95,19 +122,38 @@ export class ManagedLeases {
   }
 
   /** Returns the current acquisition of a lease, or null if nobody holds the lease. */
-  async get(name: string, options: ManageReadOptions = {}): Promise<Lease | null> {
+  async get(name: string, options: ManageReadOptions = {}): Promise<LeaseStatus | null> {
     const [first] = (await this.#page(name, { limit: 1 }, options)).leases;
     return first?.name === `/${name.split('/').filter(Boolean).join('/')}` ? first : null;
   }
 
   /** Yields the leases at and below a path, sorted by name. */
-  async *list(path = '/', options: ManageReadOptions = {}): AsyncGenerator<Lease, void, undefined> {
+  async *list(path = '/', options: ManageReadOptions = {}): AsyncGenerator<LeaseStatus, void, undefined> {
     let cursor: string | null = null;
     do {
       const page = await this.#page(path, { limit: 1000, cursor }, options);
       yield* page.leases;
       cursor = page.cursor;
     } while (cursor !== null);
+  }
+
+  /** Yields the values at and below a path of the data that belong to a lease, sorted by path. */
+  async *values(path = '/', options: ManageReadOptions = {}): AsyncGenerator<LeasedValue, void, undefined> {
+    let cursor: string | null = null;
+    do {
+      const { document } = await this.#calls.get('/v1/leased', path, { limit: 1000, cursor }, options);
+      const page: PageBody<'values', LeasedValue> = expectDocument(document, isValuePage, 'leased values');
+      yield* page.values;
+      cursor = page.cursor;
+    } while (cursor !== null);
+  }
+
+  /**
+   * Ends a lease that `get` or `list` has returned, and deletes its values. The holder learns of that only at its next
+   * renewal. Fails with `preconditionFailed` if this acquisition has already ended.
+   */
+  async release(lease: Pick<Lease, 'name' | 'token'>, options: WriteOptions = {}): Promise<WriteResult> {
+    return await this.#send('DELETE', check('the lease', lease, LEASE_ID), options);
   }
 
   async #page(path: string, query: { limit: number; cursor?: string | null }, options: ManageReadOptions) {
@@ -156,7 +202,11 @@ export class ManagedLeases {
     return held;
   }
 
-  #send(method: 'PUT' | 'DELETE', { name, token }: Lease, options: CallOptions): Promise<unknown> {
+  #send(
+    method: 'PUT' | 'DELETE',
+    { name, token }: Pick<Lease, 'name' | 'token'>,
+    options: WriteOptions,
+  ): Promise<WriteResult> {
     return this.#calls.write({ method, target: targetOf('/v1/leases', name, { token }) }, options);
   }
 }
@@ -172,7 +222,11 @@ function hasRemedy(error: unknown, remedy: 'waitForLease' | 'acquireLease'): boo
 const isPositive = (value: unknown) => isNumber(value) && value > 0;
 const LEASE_FIELDS = { name: isString, id: isString, token: Number.isInteger, ttl: isPositive };
 const isAcquired = shapeOf<AcquiredBody>({ ...LEASE_FIELDS, validFor: isPositive });
-const isPage = shapeOf<PageBody<'leases', Lease>>({
+const isPage = shapeOf<PageBody<'leases', LeaseStatus>>({
   leases: listOf(shapeOf<Lease>(LEASE_FIELDS)),
+  cursor: isTextOrNull,
+});
+const isValuePage = shapeOf<PageBody<'values', LeasedValue>>({
+  values: listOf(shapeOf<LeasedValue>({ path: isString, lease: isTextOrNull })),
   cursor: isTextOrNull,
 });

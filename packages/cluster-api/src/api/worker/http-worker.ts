@@ -38,6 +38,7 @@ import { ChannelReplica } from './channel-replica.ts';
 import { clusterRoutes } from './cluster-routes.ts';
 import { debugRoute } from './debug-route.ts';
 import { invitationRoutes } from './invitation-routes.ts';
+import { leaseMetrics } from './lease-metrics.ts';
 import type { HttpPorts, HttpThreadData, ServeMessage, ToConsensus, ToHttp } from './messages.ts';
 import { serveStaleSwitch } from './serve-stale.ts';
 import { logStaleness, stalenessMetrics } from './staleness.ts';
@@ -415,6 +416,7 @@ function createApps(
         await readsWithoutTokenText(apps.readsWithoutToken()),
         await stalenessMetrics(apps.staleness),
         await cacheMetrics(apps),
+        await leaseMetrics(apps.leaseCounts()),
         await signer.metricsText(),
         (await guests?.text()) ?? '',
         config.start.type === 'invited'

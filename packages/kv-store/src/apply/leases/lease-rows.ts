@@ -1,5 +1,5 @@
 import type Database from 'better-sqlite3';
-import { LEASE_CLOCK_LAG_MS, type LeaseId, MAX_LEASE_MS } from '../../commands/lease.ts';
+import { LEASE_CLOCK_LAG_MS, type LeaseCommand, type LeaseId, MAX_LEASE_MS } from '../../commands/lease.ts';
 import { ROOT, rangeBelow } from '../../commands/path.ts';
 import type { Setting } from '../../commands/state-content.ts';
 
@@ -13,6 +13,11 @@ export const LEASE_KEYS = {
   lease: (name: string) => `${LEASE_SETTINGS}held${name}`,
   /** The index of the leases by their end. Its value is the name. */
   end: (endsAt: number, name: string) => `${LEASE_SETTINGS}end/${sortable(endsAt)}${name}`,
+  /** A `LeaseWaiter` as JSON. The space sorts before every character of a name. */
+  queued: (name: string, place: number, id: string) =>
+    `${LEASE_SETTINGS}queue${name} ${sortable(place)}${id}`,
+  /** How many leases have expired. */
+  expired: `${LEASE_SETTINGS}expired`,
   /** The token of the lease to which a value belongs. */
   owner: (path: string) => `${LEASE_SETTINGS}owner${path}`,
   /** The index of the values by their lease. Its value is the path. */
@@ -30,14 +35,42 @@ export interface StoredLease extends LeaseId {
   readonly ttlMs: number;
   /** The lease is held until the lease clock reaches this time. Its rows may be removed a few entries later. */
   readonly endsAt: number;
+  /** The time of the state at the last renewal. It only serves to show the remaining time. */
+  readonly renewedAt?: number;
+}
+
+/** A client in the queue of a lease. */
+export interface LeaseWaiter {
+  readonly id: string;
+  /** The lowest place is served first. */
+  readonly place: number;
+  readonly holder: string;
+  readonly ttlMs: number;
+}
+
+export type LeaseCounts = Readonly<Record<'leases' | 'waiters' | 'values' | 'expired', number>>;
+
+export function isHeld({ endsAt }: StoredLease, clock: number): boolean {
+  return endsAt > clock;
 }
 
 /** Reads the leases. */
 export class LeaseRows {
   readonly #get: Database.Statement<[name: string], string>;
   readonly #between: Database.Statement<[after: string, before: string, limit: number], Setting>;
+  readonly #count: Database.Statement<[after: string, before: string], number>;
+  readonly #withTokens: Database.Statement<[after: string, before: string, tokens: string], [number, string]>;
 
   constructor(db: Database.Database) {
+    this.#count = db
+      .prepare<[string, string], number>('SELECT count(*) FROM settings WHERE name > ? AND name < ?')
+      .pluck();
+    this.#withTokens = db
+      .prepare<[string, string, string], [number, string]>(
+        `SELECT value ->> 'token', value ->> 'name' FROM settings
+         WHERE name > ? AND name < ? AND value ->> 'token' IN (SELECT value FROM json_each(?))`,
+      )
+      .raw();
     this.#get = db.prepare<[string], string>('SELECT value FROM settings WHERE name = ?').pluck();
     this.#between = db
       .prepare<[string, string, number], Setting>(
@@ -48,6 +81,13 @@ export class LeaseRows {
 
   get clock(): number {
     return Number(this.#get.get(LEASE_KEYS.clock) ?? 0);
+  }
+
+  get counts(): LeaseCounts {
+    const count = (kind: string) =>
+      this.#count.get(`${LEASE_SETTINGS}${kind}/`, `${LEASE_SETTINGS}${kind}0`) ?? 0;
+    const expired = Number(this.#get.get(LEASE_KEYS.expired) ?? 0);
+    return { leases: count('held'), waiters: count('queue'), values: count('owner'), expired };
   }
 
   /** The time until the next lease ends, or null if there is no lease. */
@@ -65,16 +105,42 @@ export class LeaseRows {
   /** Returns the lease if this acquisition still holds it. */
   held({ name, token }: LeaseId, clock = this.clock): StoredLease | undefined {
     const lease = this.find(name);
-    return lease?.token === token && lease.endsAt > clock ? lease : undefined;
+    return lease?.token === token && isHeld(lease, clock) ? lease : undefined;
   }
 
   /** The first `limit` leases at or below a path, in byte order. `after` is null, or the last name of the previous page. */
   page(path: string, after: string | null, limit: number): StoredLease[] {
+    return this.#page(LEASE_KEYS.lease, path, after, limit).map(([, text]) => JSON.parse(text));
+  }
+
+  /** Like `page`, for the values that belong to a lease. */
+  ownedPage(path: string, after: string | null, limit: number): [path: string, token: number][] {
+    const rows = this.#page(LEASE_KEYS.owner, path, after, limit);
+    return rows.map(([key, token]) => [key.slice(LEASE_KEYS.owner('').length), Number(token)]);
+  }
+
+  #page(keyOf: (path: string) => string, path: string, after: string | null, limit: number): Setting[] {
     const { from, to } = rangeBelow(path);
-    const start = after === null || after === path ? from : after;
-    const below = this.between(LEASE_KEYS.lease(start), LEASE_KEYS.lease(to), limit);
-    const own = after === null ? this.find(path) : undefined;
-    return [...(own ? [own] : []), ...below.map(([, text]) => JSON.parse(text))].slice(0, limit);
+    const below = this.between(keyOf(after === null || after === path ? from : after), keyOf(to), limit);
+    const own = after === null ? this.#get.get(keyOf(path)) : undefined;
+    return own === undefined ? below : [[keyOf(path), own], ...below.slice(0, limit - 1)];
+  }
+
+  /** The names of leases by their tokens. It scans all leases. */
+  namesOf(tokens: readonly number[]): Map<number, string> {
+    if (tokens.length === 0) return new Map();
+    return new Map(
+      this.#withTokens.all(LEASE_KEYS.lease('/'), LEASE_KEYS.lease('0'), JSON.stringify(tokens)),
+    );
+  }
+
+  /** The first `limit` waiters of a lease, in the order in which they will get it. */
+  queueOf(name: string, limit = -1): LeaseWaiter[] {
+    const [first, last] = [
+      LEASE_KEYS.queued(name, 0, ''),
+      LEASE_KEYS.queued(name, Number.MAX_SAFE_INTEGER, ''),
+    ];
+    return this.between(first, last, limit).map(([, text]) => JSON.parse(text));
   }
 
   endingBefore(time: number, limit: number): StoredLease[] {
@@ -103,6 +169,16 @@ export class LeaseRows {
 
   valuesOf(token: number): string[] {
     return this.between(LEASE_KEYS.value(token, '/'), LEASE_KEYS.value(token, '0')).map(([, path]) => path);
+  }
+
+  /** The paths of the values that a client's command would delete by ending a lease. */
+  valuesDeletedBy(command: LeaseCommand): string[] {
+    const lease = this.releasedBy(command);
+    return lease === undefined ? [] : this.valuesOf(lease.token);
+  }
+
+  releasedBy(command: LeaseCommand): StoredLease | undefined {
+    return command.type === 'releaseLease' ? this.held(command) : undefined;
   }
 
   /** The paths whose values belonged to a lease when this version replaced or removed them. */

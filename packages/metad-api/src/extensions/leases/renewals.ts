@@ -14,8 +14,8 @@ const MAX_KNOWN_LEASES = 100_000;
 /** Keeps an entry short enough for the consensus thread. */
 const MAX_BATCH = 250;
 
-/** Resolves to null if the lease lasts for its whole duration from the time of the call. */
-export type Renew = (id: LeaseId) => Promise<Problem | null>;
+/** Resolves to the lease if it lasts for its whole duration from the time of the call. */
+export type Renew = (id: LeaseId) => Promise<StoredLease | Problem>;
 
 /**
  * The long leases that have over half of their duration left. Renewals of other leases must not wait long, because their
@@ -48,25 +48,25 @@ export function batchRenewals({ replica, feed, clock }: ManageParts): Renew {
         const lease = view.leases().held(id, leaseClock);
         if (lease === undefined) return leaseLost(id.name);
         patient.noteRenewal(lease, clock.now());
-        return null;
+        return lease;
       });
     });
   };
   let leases: LeaseId[] = [];
-  let problems = Promise.withResolvers<(Problem | null)[]>();
+  let results = Promise.withResolvers<(StoredLease | Problem)[]>();
   let timer: NodeJS.Timeout | undefined;
   let mayGrowUntil = 0;
   const close = (): void => {
     clearTimeout(timer);
-    problems.resolve(replicate(leases));
-    [leases, problems] = [[], Promise.withResolvers()];
+    results.resolve(replicate(leases));
+    [leases, results] = [[], Promise.withResolvers()];
   };
   return async (id) => {
-    const [at, { promise }, now] = [leases.push(id) - 1, problems, clock.now()];
+    const [at, { promise }, now] = [leases.push(id) - 1, results, clock.now()];
     if (at === 0) [timer, mayGrowUntil] = [setTimeout(close, GATHER_MS), now + MAX_GATHER_MS - GATHER_MS];
     if (!patient.has(id, now)) mayGrowUntil = 0;
     if (leases.length === MAX_BATCH) close();
     else if (now < mayGrowUntil) timer?.refresh();
-    return (await promise)[at] as Problem | null;
+    return (await promise)[at] as StoredLease | Problem;
   };
 }

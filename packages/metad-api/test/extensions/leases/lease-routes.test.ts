@@ -162,7 +162,7 @@ test.for<[string, Record<number, string>, Record<number, number>]>([
   }
   vi.useRealTimers();
   expect(sizes).toEqual(expected);
-  expect(new Set(await Promise.all(renewals))).toEqual(new Set([null]));
+  expect(new Set((await Promise.all(renewals)).filter((one) => 'reason' in Object(one)))).toEqual(new Set());
 });
 
 test('a renewal that asks for another duration is refused', async () => {
@@ -204,6 +204,29 @@ test("a tenant can neither see nor use another tenant's leases", async () => {
   ]);
   expect(new Set(statuses)).toEqual(new Set([403]));
   expect(await red.status('PUT /v1/data/red/a', '1', { 'x-metad-lease': `${blue.token}/red/l` })).toBe(412);
+});
+
+test('a release needs the scope to delete the values of the lease', async () => {
+  const port = ManagePort.open(LEASES_LEVEL);
+  const red = await port.withScopes({ read: ['/red'], write: ['/red'] }, 'red');
+  const { id, token } = await acquire(red, '/red/l');
+  await port.must('PUT /v1/data/db/primary', '"a"', { 'x-metad-lease': id });
+  expect(await red.status(`DELETE /v1/leases/red/l?token=${token}`)).toBe(403);
+  await port.must('PUT /v1/data/db/primary', '"a"');
+  await red.must(`DELETE /v1/leases/red/l?token=${token}`);
+});
+
+test('the holder learns from a 409 that it is the holder, and from a renewal how long the lease lasts', async () => {
+  const port = ManagePort.open(LEASES_LEVEL);
+  await acquire(port, '/named', { holder: 'a' });
+  await acquire(port, '/unnamed');
+  const refusal = async (name: string, holder?: string) =>
+    (await port.ask(`POST /v1/leases/${name}`, { ttl: 1, holder })).text;
+  expect(await refusal('named', 'a')).toContain('you already hold');
+  expect(await refusal('unnamed')).toContain('you already hold');
+  expect(await refusal('named', 'b')).toContain('somebody else');
+  const { text } = await port.must('PUT /v1/leases/named?token=1');
+  expect(JSON.parse(text)).toEqual({ code: 200, type: 'OK', validFor: 10 });
 });
 
 test('pages list each lease at and below a path once', async () => {

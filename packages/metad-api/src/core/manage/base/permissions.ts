@@ -62,6 +62,13 @@ function findFirstLack(identity: Identity, needs: readonly Need[]): Problem | nu
   return needs.map((need) => findLack(identity, need)).find((lack) => lack !== null) ?? null;
 }
 
+/** The message omits the paths, because the client may not be allowed to know that they exist. */
+const FOREIGN_VALUES: Problem = {
+  reason: 'forbidden',
+  message:
+    'the release would delete values of this lease that the credential may not write; use a credential whose scopes cover them, or let the lease expire',
+};
+
 function findOperationLack(
   view: StateView,
   identity: Identity,
@@ -69,7 +76,15 @@ function findOperationLack(
   hosts: HostWrites | undefined,
 ): Problem | null {
   if (isLeaseCommand(operation) && 'name' in operation)
-    return findLack(identity, { scopes: ['write'], path: operation.name });
+    return (
+      findLack(identity, { scopes: ['write'], path: operation.name }) ??
+      (view
+        .leases()
+        .valuesDeletedBy(operation)
+        .every((path) => allows(identity, 'write', path))
+        ? null
+        : FOREIGN_VALUES)
+    );
   switch (operation.type) {
     case 'setRules':
     case 'deleteRules':

@@ -2,9 +2,16 @@ import type { LeaseConflict, ShapeConflict } from '@metad/kv-store';
 import { MAX_LEASE_VALUES } from '@metad/kv-store/internal';
 import { advised, detailed, type Problem, tooLarge } from '../../http/problem.ts';
 
-export function leaseHeld(name: string): Problem {
-  const held: Problem = { reason: 'conflict', message: `somebody else holds the lease ${name}` };
-  return advised(held, 'wait until it is free', 'waitForLease');
+/** `sender` is set if the lease has the holder that the request specifies. Several processes may share that name. */
+export function leaseHeld(name: string, sender?: string): Problem {
+  const [message, advice] =
+    sender === undefined
+      ? [`somebody else holds the lease ${name}`, 'wait until it is free']
+      : [
+          `you already hold the lease ${name}, or another process with the holder name ${JSON.stringify(sender)} does`,
+          'renew it with its token, or wait until it is free',
+        ];
+  return advised({ reason: 'conflict', message }, advice, 'waitForLease');
 }
 
 export function leaseLost(name: string): Problem {
