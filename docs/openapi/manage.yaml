@@ -1776,12 +1776,28 @@ components:
           type: string
         ttl:
           type: number
+        remaining:
+          type: number
+          description: About how many seconds the lease lasts without another renewal
+        waiters:
+          type: array
+          items:
+            type: string
+          description: The holder names of the waiting clients, the next one first
+        values:
+          type: array
+          items:
+            type: string
+          description: The paths of the lease's values that the sender may read
       required:
         - name
         - id
         - token
         - holder
         - ttl
+        - remaining
+        - waiters
+        - values
     Explanation:
       type: object
       properties:
@@ -14009,7 +14025,7 @@ paths:
       operationId: listLeasesAt
       tags:
         - leases
-      summary: List the leases at and below a path, with their holders
+      summary: List the leases at and below a path, with their holders, waiters and values
       security:
         - {}
         - token:
@@ -14522,7 +14538,7 @@ paths:
           in: query
       responses:
         "200":
-          description: The write was committed, and has been applied on this node
+          description: The lease was renewed
           headers:
             X-Metad-RequestID:
               description: The ID of the request in the audit, error and debug logs
@@ -14535,13 +14551,383 @@ paths:
           content:
             application/json:
               schema:
-                $ref: "#/components/schemas/Confirmation"
+                type: object
+                properties:
+                  code:
+                    type: number
+                    enum:
+                      - 200
+                  type:
+                    type: string
+                    enum:
+                      - OK
+                  validFor:
+                    type: number
+                    description: The lease lasts at least this many seconds after the request was sent
+                required:
+                  - code
+                  - type
+                  - validFor
             application/yaml:
               schema:
-                $ref: "#/components/schemas/Confirmation"
+                type: object
+                properties:
+                  code:
+                    type: number
+                    enum:
+                      - 200
+                  type:
+                    type: string
+                    enum:
+                      - OK
+                  validFor:
+                    type: number
+                    description: The lease lasts at least this many seconds after the request was sent
+                required:
+                  - code
+                  - type
+                  - validFor
             text/plain; charset=utf-8:
               schema:
                 type: string
+        default:
+          description: The request failed. The body describes the error
+          headers:
+            X-Metad-RequestID:
+              description: The ID of the request in the audit, error and debug logs
+              schema:
+                type: string
+            X-Metad-Version:
+              description: The version of the state that the request read or created, if any
+              schema:
+                type: string
+            Retry-After:
+              description: Seconds after which a retry may succeed
+              schema:
+                type: string
+            WWW-Authenticate:
+              description: The required authentication scheme. It is sent with status 401
+              schema:
+                type: string
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Problem"
+            application/yaml:
+              schema:
+                $ref: "#/components/schemas/Problem"
+            text/plain; charset=utf-8:
+              schema:
+                type: string
+  /v1/leased:
+    get:
+      operationId: listLeasedValues
+      tags:
+        - leases
+      summary: List all values that belong to a lease
+      security:
+        - {}
+        - token:
+            - read
+      x-limited-to-paths: true
+      parameters:
+        - name: Accept
+          in: header
+          description: The format of the response. Without this header, the response is plain text
+          schema:
+            type: string
+            default: application/json
+        - name: X-Metad-Version
+          in: header
+          description: The minimum version that the response must have, like the query parameter min_version
+          schema:
+            type: string
+        - schema:
+            type: integer
+            minimum: 1
+            maximum: 999999999
+          required: false
+          name: limit
+          in: query
+        - schema:
+            type: string
+          required: false
+          name: cursor
+          in: query
+        - schema:
+            type: string
+            description: Format JSON with line breaks; "false" turns it off
+          required: false
+          description: Format JSON with line breaks; "false" turns it off
+          name: pretty
+          in: query
+        - schema:
+            type: string
+            enum:
+              - local
+              - linearizable
+          required: false
+          name: consistency
+          in: query
+        - schema:
+            type: integer
+            minimum: 0
+            maximum: 9007199254740991
+            format: int64
+          required: false
+          name: min_version
+          in: query
+        - schema:
+            type: string
+            pattern: ^(?:\d+(?:\.\d+)?)?$
+          required: false
+          name: max_lag
+          in: query
+      responses:
+        "200":
+          description: A page of paths with their leases
+          headers:
+            X-Metad-RequestID:
+              description: The ID of the request in the audit, error and debug logs
+              schema:
+                type: string
+            X-Metad-Version:
+              description: The version of the state that the request read or created, if any
+              schema:
+                type: string
+            ETag:
+              description: The value to send in If-Match or If-None-Match in a later request. Not every response has an ETag
+              schema:
+                type: string
+            X-Metad-Stale:
+              description: '"true" if the request has consistency=local and the node is stale. Send X-Metad-Stale: refuse to get 503 instead'
+              schema:
+                type: string
+          content:
+            application/json:
+              schema:
+                type: object
+                properties:
+                  values:
+                    type: array
+                    items:
+                      type: object
+                      properties:
+                        path:
+                          type: string
+                        lease:
+                          type:
+                            - string
+                            - "null"
+                          description: The name of the lease, or null if the sender may not read it
+                      required:
+                        - path
+                        - lease
+                  cursor:
+                    type:
+                      - string
+                      - "null"
+                required:
+                  - values
+                  - cursor
+            application/yaml:
+              schema:
+                type: object
+                properties:
+                  values:
+                    type: array
+                    items:
+                      type: object
+                      properties:
+                        path:
+                          type: string
+                        lease:
+                          type:
+                            - string
+                            - "null"
+                          description: The name of the lease, or null if the sender may not read it
+                      required:
+                        - path
+                        - lease
+                  cursor:
+                    type:
+                      - string
+                      - "null"
+                required:
+                  - values
+                  - cursor
+        default:
+          description: The request failed. The body describes the error
+          headers:
+            X-Metad-RequestID:
+              description: The ID of the request in the audit, error and debug logs
+              schema:
+                type: string
+            X-Metad-Version:
+              description: The version of the state that the request read or created, if any
+              schema:
+                type: string
+            Retry-After:
+              description: Seconds after which a retry may succeed
+              schema:
+                type: string
+            WWW-Authenticate:
+              description: The required authentication scheme. It is sent with status 401
+              schema:
+                type: string
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Problem"
+            application/yaml:
+              schema:
+                $ref: "#/components/schemas/Problem"
+            text/plain; charset=utf-8:
+              schema:
+                type: string
+  /v1/leased/{path}:
+    get:
+      operationId: listLeasedValuesAt
+      tags:
+        - leases
+      summary: List the values at and below a path that belong to a lease
+      security:
+        - {}
+        - token:
+            - read
+      x-limited-to-paths: true
+      parameters:
+        - name: Accept
+          in: header
+          description: The format of the response. Without this header, the response is plain text
+          schema:
+            type: string
+            default: application/json
+        - name: X-Metad-Version
+          in: header
+          description: The minimum version that the response must have, like the query parameter min_version
+          schema:
+            type: string
+        - schema:
+            type: string
+            minLength: 1
+          required: true
+          name: path
+          in: path
+        - schema:
+            type: integer
+            minimum: 1
+            maximum: 999999999
+          required: false
+          name: limit
+          in: query
+        - schema:
+            type: string
+          required: false
+          name: cursor
+          in: query
+        - schema:
+            type: string
+            description: Format JSON with line breaks; "false" turns it off
+          required: false
+          description: Format JSON with line breaks; "false" turns it off
+          name: pretty
+          in: query
+        - schema:
+            type: string
+            enum:
+              - local
+              - linearizable
+          required: false
+          name: consistency
+          in: query
+        - schema:
+            type: integer
+            minimum: 0
+            maximum: 9007199254740991
+            format: int64
+          required: false
+          name: min_version
+          in: query
+        - schema:
+            type: string
+            pattern: ^(?:\d+(?:\.\d+)?)?$
+          required: false
+          name: max_lag
+          in: query
+      responses:
+        "200":
+          description: A page of paths with their leases
+          headers:
+            X-Metad-RequestID:
+              description: The ID of the request in the audit, error and debug logs
+              schema:
+                type: string
+            X-Metad-Version:
+              description: The version of the state that the request read or created, if any
+              schema:
+                type: string
+            ETag:
+              description: The value to send in If-Match or If-None-Match in a later request. Not every response has an ETag
+              schema:
+                type: string
+            X-Metad-Stale:
+              description: '"true" if the request has consistency=local and the node is stale. Send X-Metad-Stale: refuse to get 503 instead'
+              schema:
+                type: string
+          content:
+            application/json:
+              schema:
+                type: object
+                properties:
+                  values:
+                    type: array
+                    items:
+                      type: object
+                      properties:
+                        path:
+                          type: string
+                        lease:
+                          type:
+                            - string
+                            - "null"
+                          description: The name of the lease, or null if the sender may not read it
+                      required:
+                        - path
+                        - lease
+                  cursor:
+                    type:
+                      - string
+                      - "null"
+                required:
+                  - values
+                  - cursor
+            application/yaml:
+              schema:
+                type: object
+                properties:
+                  values:
+                    type: array
+                    items:
+                      type: object
+                      properties:
+                        path:
+                          type: string
+                        lease:
+                          type:
+                            - string
+                            - "null"
+                          description: The name of the lease, or null if the sender may not read it
+                      required:
+                        - path
+                        - lease
+                  cursor:
+                    type:
+                      - string
+                      - "null"
+                required:
+                  - values
+                  - cursor
         default:
           description: The request failed. The body describes the error
           headers:
