@@ -50,6 +50,7 @@ import { measureAllSlow } from './suites/slow-all.ts';
 import { measureSlowElection } from './suites/slow-election.ts';
 import { measureSlowLinks } from './suites/slow-links.ts';
 import { measureSlowNode } from './suites/slow-node.ts';
+import { measureTenantCosts } from './suites/tenant-costs.ts';
 import { measureTree } from './suites/tree.mjs';
 import { measureWaits } from './suites/waits.mjs';
 import { measureWakes } from './suites/wake.ts';
@@ -74,6 +75,7 @@ const SUITES = {
   'read-stages': measureReadStages,
   'read-costs': measureReadCosts,
   'write-costs': measureWriteCosts,
+  'tenant-costs': measureTenantCosts,
   read: measureReads,
   fleet: measureFleet,
   profiles: measureProfiles,
@@ -144,6 +146,7 @@ suites (default: ${DEFAULT_SUITES.join(', ')})
               with yunify-metad (if it is on the PATH)
   read-stages  the CPU time of each stage of a first read and of a wake-up
   read-costs  the CPU time of first reads, cached reads and long polls, compared with release ${COMPARED_RELEASE}
+  tenant-costs  the CPU time of registrations and reads with 100,000 hosts of 1,000 tenants, compared with no tenants
   read        metadata reads, compared with a node:http server that sends the same bytes; linearizable reads
   fleet       reads and long polls of up to 100,000 hosts, compared with node:http, and yunify-metad and etcd on the PATH
   profiles    100,000 hosts in one profile: a change of its user-data, the size of the state, and the CPU of a first boot,

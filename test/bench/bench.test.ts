@@ -46,6 +46,7 @@ const TABLES = {
   'read-stages': ['stages of a first read', '+ a new connection', 'stages of a wake-up'],
   fleet: ['GET /self, JSON', 'one change answers', "cloud-init's crawl"],
   profiles: ['a change of user-data', "the node's CPU", 'the state', 'After each change'],
+  'tenant-costs': ['1000 tenants', 'registration in a batch', 'first read', 'cached read'],
   merge: ["the node's CPU"],
   identity: ['identity tokens', 'RS256, a learner', 'during ES256', 'comparison'],
   memory: ['An empty node has', 'hosts', '1000 hosts'],

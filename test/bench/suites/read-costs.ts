@@ -97,7 +97,11 @@ export async function measureReadCosts({ dir, scale, only = '' }: SuiteOptions):
   for (const { child } of nodes) await end(child, 'SIGKILL');
 }
 
-async function cpuOf(nodes: readonly Node[], count: number, work: () => Promise<unknown>): Promise<number[]> {
+export async function cpuOf(
+  nodes: readonly Node[],
+  count: number,
+  work: () => Promise<unknown>,
+): Promise<number[]> {
   const clocks = nodes.map(({ child }) => new CpuClock(child));
   const untilAllIdle = () => Promise.all(clocks.map((clock) => clock.untilIdle()));
   await untilAllIdle();
@@ -113,7 +117,11 @@ async function expectSuccess(response: Promise<Buffer>): Promise<Buffer> {
   return bytes;
 }
 
-function readOnce(nodes: readonly Node[], { from, count }: Block, question: Question): Promise<number[]> {
+export function readOnce(
+  nodes: readonly Node[],
+  { from, count }: Block,
+  question: Question,
+): Promise<number[]> {
   let next = 0;
   const runClient = async (): Promise<void> => {
     const kept = question.type === 'read' ? nodes.map(({ port }) => new Connection(port)) : null;
@@ -131,7 +139,7 @@ function readOnce(nodes: readonly Node[], { from, count }: Block, question: Ques
   return cpuOf(nodes, count, () => Promise.all(Array.from({ length: CONNECTIONS }, runClient)));
 }
 
-async function readCached(nodes: readonly Node[], hosts: Block): Promise<number[]> {
+export async function readCached(nodes: readonly Node[], hosts: Block): Promise<number[]> {
   const readAll = () => readOnce(nodes, hosts, SELF_AS_JSON);
   await readAll();
   await readAll();
