@@ -23,7 +23,6 @@ import { stuckThreads } from '../../process/vitals.ts';
 import { clientNameOf } from '../../tls/server.ts';
 import { type AccessSettings, createClusterGuard, STATUS_PATH } from './cluster-guard.ts';
 import { compare } from './compare.ts';
-import { withFastWrite } from './fast-write.ts';
 import { type JoinDeps, joinRoute } from './join-route.ts';
 import { type KvDeps, kvRoutes } from './kv-routes.ts';
 import { type MemberStatusesParts, readMemberStatuses, SERVING_HEADER } from './member-statuses.ts';
@@ -99,7 +98,7 @@ export function createClusterApp(deps: ClusterAppDeps): ClusterApp {
   joinRoute(app, { ...deps, isProtected });
   statusRoute(app, STATUS_PATH, run);
   app.route('/', operatorRoutes(run));
-  return { app, listener: withFastWrite(nodeListener(app, port.observer), port, deps) };
+  return { app, listener: nodeListener(app, port.observer) };
 }
 
 type PassedDeps = Pick<

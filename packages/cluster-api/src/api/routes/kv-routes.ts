@@ -59,7 +59,7 @@ export interface KvDeps {
 const KV_KEY = z
   .string('expected a key as a JSON string')
   .meta({ pattern: '^/?(?!\\.{1,2}(?:/|$))[^/]+(?:/(?!\\.{1,2}(?:/|$))[^/]+)*$' });
-export const WRITE = z.union(
+const WRITE = z.union(
   [
     z.strictObject({ Put: z.strictObject({ key: KV_KEY, value: z.string() }) }),
     z.strictObject({ Del: z.strictObject({ key: KV_KEY }) }),
@@ -168,18 +168,10 @@ const HIDDEN_WARNING = warningHeaders([
   'the value is stored but hidden from guests and from /v1/data, because there are keys below this key; delete those keys, or use another key',
 ]);
 
-/**
- * Handles `POST /write`, for the route and for fast-write.ts: checks the request, encodes it as one command, and has
- * the leader propose it.
- */
-export async function writeKey(
+/** Checks a `POST /write`, encodes it as one command, and has the leader propose it. */
+async function writeKey(
   deps: KvDeps,
-  {
-    http,
-    identity,
-    exchange,
-    findWithdrawal,
-  }: Pick<RequestVariables, 'http' | 'identity' | 'exchange' | 'findWithdrawal'>,
+  { http, identity, exchange, findWithdrawal }: RequestVariables,
   body: z.output<typeof WRITE>,
   sentKey = '',
 ): Promise<Answer | Problem> {

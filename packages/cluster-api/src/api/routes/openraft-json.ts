@@ -26,7 +26,7 @@ export function stringifyBigJson(document: unknown): string {
   return JSON.stringify(document, (_, value) => (typeof value === 'bigint' ? rawJSON(String(value)) : value));
 }
 
-export const JSON_FORM: Parameters<typeof answerOf>[0]['form'] = { format: 'json', pretty: false };
+const JSON_FORM: Parameters<typeof answerOf>[0]['form'] = { format: 'json', pretty: false };
 
 export function jsonAnswer(
   document: unknown,

@@ -1,3 +1,4 @@
+import { TextDecoder } from 'node:util';
 import type { ApiRequest, BodyEnd, BodySink } from './api-request.ts';
 import type { Budget, Share } from './budget.ts';
 import { type Checked, CLIENT_GONE, invalidJson, ok, type Problem, refuse, tooLarge } from './problem.ts';
@@ -8,6 +9,8 @@ import { FREE_BYTES } from './transfers.ts';
  * the whole body before it reads would find its connection reset, and not see the response.
  */
 const DROPPED_MULTIPLE = 8;
+
+const WHOLE_BODIES = new TextDecoder('utf-8', { fatal: true });
 
 export interface BodyLimits {
   /** Maximum size of one body. */
@@ -35,7 +38,8 @@ class BodyCollector implements BodySink {
   readonly #limits: BodyLimits;
   readonly #announced: number;
   readonly #resolve: (text: Checked<string>) => void;
-  readonly #decoder = new TextDecoder('utf-8', { fatal: true });
+  /** Only a body that arrives in several chunks needs a decoder of its own. */
+  #decoder: TextDecoder | null = null;
   /** Null if the body is not UTF-8, or is not kept. */
   #text: string | null = '';
   #bytes = 0;
@@ -76,15 +80,18 @@ class BodyCollector implements BodySink {
   }
 
   #finish(): Checked<string> {
-    this.#decode();
+    if (this.#decoder !== null) this.#decode();
     return this.#text === null ? refuse(invalidJson('the body is not valid UTF-8')) : ok(this.#text);
   }
 
   /** Decodes the next chunk, or ends the text. Chunks are not kept, because each takes about a hundred bytes more. */
   #decode(chunk?: Uint8Array): void {
     if (this.#text === null) return;
+    const isWhole = this.#bytes === this.#announced && this.#bytes === chunk?.byteLength;
+    if (!isWhole) this.#decoder ??= new TextDecoder('utf-8', { fatal: true });
     try {
-      this.#text += this.#decoder.decode(chunk, { stream: chunk !== undefined });
+      this.#text +=
+        this.#decoder?.decode(chunk, { stream: chunk !== undefined }) ?? WHOLE_BODIES.decode(chunk);
     } catch (error) {
       if (!(error instanceof TypeError)) throw error;
       this.#text = null;

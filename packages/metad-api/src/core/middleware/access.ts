@@ -1,8 +1,7 @@
 import type { Next } from 'hono';
 import { findLack } from '../credentials/permission.ts';
 import { INTERNAL_ERROR, type Problem } from '../http/problem.ts';
-import type { PortContext } from '../routing/context.ts';
-import { withdrawalBetween } from '../routing/guard.ts';
+import type { PortContext, PortVariables } from '../routing/context.ts';
 import { respond } from '../routing/respond.ts';
 
 /**
@@ -11,24 +10,14 @@ import { respond } from '../routing/respond.ts';
  */
 const CHECK_INTERVAL_MS = 200;
 
-/**
- * Finds out who sends the request, unless its route is open to everybody. Sets the variables `identity` and
- * `findWithdrawal`, which checks later whether the sender has lost a right. Returns a problem if the sender is refused.
- */
-export function authenticate(c: PortContext): Problem | null {
-  const [{ guard }, http] = [c.get('port'), c.get('http')];
-  const isRouteOpen = c.get('endpoint').need === null;
-  const sender = isRouteOpen ? c.get('identity') : guard(http);
+/** Sets `identity`, unless the route is open to everybody. Refuses an unknown sender, and one without the route's scope. */
+export function checkSender(request: PortVariables): Problem | null {
+  const { need, miss } = request.endpoint;
+  if (need === null) return null;
+  const sender = request.port.guard(request.http);
   if ('reason' in sender) return sender;
-  c.set('identity', sender);
-  c.set('findWithdrawal', () => (isRouteOpen ? null : withdrawalBetween(sender, guard(http))));
-  return null;
-}
-
-/** Refuses a sender without the scope that the route declares. */
-export function authorize(c: PortContext): Problem | null {
-  const { need, miss } = c.get('endpoint');
-  return need === null || miss !== undefined ? null : findLack(c.get('identity'), need);
+  request.identity = sender;
+  return miss === undefined ? findLack(sender, need) : null;
 }
 
 /**

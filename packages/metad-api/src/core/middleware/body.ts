@@ -1,14 +1,13 @@
-import { badRequest, type Problem, shedWrite } from '../http/problem.ts';
+import { badRequest, type Checked, type Problem, shedWrite } from '../http/problem.ts';
 import { readBody } from '../http/read-body.ts';
-import type { PortContext } from '../routing/context.ts';
+import type { Endpoint, PortContext } from '../routing/context.ts';
 import type { JsonValue } from '../routing/json-body.ts';
 import { checkUniqueKeys, measureShape, type Shape, shapeLimits } from '../routing/json-shape.ts';
 import { parseInSteps } from '../routing/large-json.ts';
 import { inTurns } from '../scheduler.ts';
+import { finish, MAX_STEP_CHARACTERS, type Steps } from '../steps.ts';
 
 const JSON_TYPE = 'application/json';
-/** In the bodies of these routes, a repeated key could drop a restriction or a condition. */
-const UNIQUE_KEYS = /^\/v1\/(?:batch|credentials|hosts|mapping|networks|profiles|ranges|rule)\b/;
 const NO_BODY = Promise.resolve('');
 const IGNORED_BODY = badRequest('this route takes no body; specify the change in the path and the query');
 const NO_MEMORY = shedWrite('this node has too many large writes in progress');
@@ -19,50 +18,60 @@ const BYTES_PER_VALUE = 256;
 const BYTES_PER_CHARACTER = 5;
 
 /**
- * Reads the body, which must be UTF-8, within the limits and the client's budget. The body is then available from
- * `c.req.text()` and `c.req.json()`. A declared JSON body is parsed in steps; `x-max-body-values` lowers the maximum
+ * Reads the body, which must be UTF-8, within the limits and the client's budget. A declared JSON body is parsed in steps,
+ * for `c.req.valid('json')`. Any other body is available from `c.req.text()`. `x-max-body-values` lowers the maximum
  * number of values. A number such as `1.10` becomes a `SentNumber`, and an omitted optional body is null.
  *
  * This replaces Hono's `bodyLimit` and JSON parser, which do not support budgets, `100 Continue`, exact numbers or
  * parsing in steps. A body can take long to arrive, so the sender's rights are checked again at the end.
  */
 export async function takeBody(c: PortContext): Promise<Problem | null> {
-  const { declared, miss, basePath } = c.get('endpoint');
+  const { endpoint, http, port } = c.var;
+  const { declared, miss } = endpoint;
   const body = declared?.request?.body;
-  const expectsBody = declared === undefined ? !['GET', 'HEAD'].includes(c.req.method) : body !== undefined;
+  const expectsBody = declared === undefined ? !['GET', 'HEAD'].includes(http.method) : body !== undefined;
   if (miss !== undefined || !expectsBody) {
     Object.assign(c.req.bodyCache, { text: NO_BODY });
-    return miss === undefined && ['PUT', 'DELETE'].includes(c.req.method) ? await refuseBody(c) : null;
+    return miss === undefined && ['PUT', 'DELETE'].includes(http.method) ? await refuseBody(c) : null;
   }
-  const { limits, transfers } = c.get('port');
-  const text = await readBody(c.get('http'), { maxBytes: limits.maxBodyBytes, budget: transfers.received });
+  const { limits, transfers } = port;
+  const text = await readBody(http, { maxBytes: limits.maxBodyBytes, budget: transfers.received });
   if (text.type === 'problem') {
     const { reason, message } = text.problem;
     return reason === 'tooManyRequests' || reason === 'unavailable'
       ? shedWrite(message, reason)
       : text.problem;
   }
-  Object.assign(c.req.bodyCache, { text: Promise.resolve(text.value) });
+  const isJson = body?.content[JSON_TYPE] !== undefined;
+  if (!isJson || !c.var.isPlain) Object.assign(c.req.bodyCache, { text: Promise.resolve(text.value) });
   if (declared === undefined) {
     const { url, method, headers, signal } = c.req.raw;
     c.req.raw = new Request(url, { method, headers, signal, body: text.value });
-  } else if (body?.content[JSON_TYPE] !== undefined) {
+  } else if (isJson) {
     const sent = !body.required && text.value.trim() === '' ? 'null' : text.value;
-    const shape = await inTurns(measureShape(sent, shapeLimits(limits, declared['x-max-body-values'])));
+    // A small body takes one step, and so needs no promises.
+    const isSmall = sent.length <= MAX_STEP_CHARACTERS;
+    const measuring = measureShape(sent, shapeLimits(limits, declared['x-max-body-values']));
+    const shape = isSmall ? finish(measuring) : await inTurns(measuring);
     if (shape.type === 'problem') return shape.problem;
-    const http = c.get('http');
     const bytes = parsedBytesOf(sent, shape.value, c.req.path);
-    const endTurn = await transfers.parsed.enter(bytes, (giveUp) => http.onDone(giveUp));
+    const turn = transfers.parsed.enter(bytes, (giveUp) => http.onDone(giveUp));
+    const endTurn = turn instanceof Promise ? await turn : turn;
     if (endTurn === null) return NO_MEMORY;
     c.set('endTurn', endTurn);
-    const json = await inTurns(parseInSteps(sent));
+    const parsing = parseBody(sent, endpoint);
+    const json = isSmall ? finish(parsing) : await inTurns(parsing);
     if (json.type === 'problem') return json.problem;
-    const keys = UNIQUE_KEYS.test(basePath) ? await inTurns(checkUniqueKeys(sent)) : null;
-    if (keys?.type === 'problem') return keys.problem;
     c.req.addValidatedData('json', json.value as object);
-    if (!c.get('isPlain')) offerToHono(c, json.value);
+    if (!c.var.isPlain) offerToHono(c, json.value);
   }
-  return c.get('findWithdrawal')();
+  return c.var.findWithdrawalAfterWait();
+}
+
+function* parseBody(text: string, { needsUniqueKeys }: Endpoint): Steps<Checked<JsonValue>> {
+  const json = yield* parseInSteps(text);
+  const keys = json.type === 'ok' && needsUniqueKeys ? yield* checkUniqueKeys(text) : json;
+  return keys.type === 'ok' ? json : keys;
 }
 
 /**
@@ -80,7 +89,8 @@ async function refuseBody(c: PortContext): Promise<Problem | null> {
   const blank = c.req.method === 'PUT' ? '{}' : '';
   const limits = { maxBytes: blank.length, budget: c.get('port').transfers.received };
   const text = await readBody(http, limits);
-  if (text.type === 'ok') return ['', blank].includes(text.value) ? c.get('findWithdrawal')() : IGNORED_BODY;
+  if (text.type === 'ok')
+    return ['', blank].includes(text.value) ? c.var.findWithdrawalAfterWait() : IGNORED_BODY;
   return text.problem.reason === 'tooLarge' ? IGNORED_BODY : text.problem;
 }
 

@@ -1,6 +1,5 @@
 import { OpenAPIHono } from '@hono/zod-openapi';
-import { HTTPException } from 'hono/http-exception';
-import { INTERNAL_ERROR, NOT_FOUND, problemOfError } from '../http/problem.ts';
+import { NOT_FOUND } from '../http/problem.ts';
 import { splitTarget } from '../http/target.ts';
 import type { PortApp, PortEnv, PortOptions } from '../routing/context.ts';
 import { Endpoints } from '../routing/endpoints.ts';
@@ -8,13 +7,11 @@ import { invalidDocument, invalidParameter } from '../routing/invalid.ts';
 import { openApiRoute } from '../routing/openapi.ts';
 import { respond } from '../routing/respond.ts';
 import { targetOf } from '../routing/web-request-adapter.ts';
-import { admit } from './admit.ts';
-import { observe } from './observe.ts';
+import { respondToError, serve } from './serve.ts';
 
 /**
- * Creates a Hono app with the middleware of the manage and the cluster port. `observe` sets up the request and reports
- * it to the metrics and logs. `admit` checks the sender and the target, and reads the body. Add routes and middleware
- * as to any other Hono app. A route without a declared `security` needs the scope `admin`.
+ * Creates a Hono app with the middleware of the manage and the cluster port, `serve`. Add routes and middleware as to any
+ * other Hono app. A route without a declared `security` needs the scope `admin`.
  *
  * @example
  * const app = createPortApp(options);
@@ -24,30 +21,21 @@ import { observe } from './observe.ts';
 export function createPortApp(options: PortOptions): PortApp {
   const app = new OpenAPIHono<PortEnv>({
     getPath: (request, context?: { env?: PortEnv['Bindings'] | undefined }) =>
-      routingPath(context?.env?.http?.target ?? targetOf(request)),
+      routingPath(context?.env?.http?.target ?? targetOf(request), context?.env?.target),
     defaultHook(result, c) {
       if (result.success) return undefined;
       const { target, error, data = {} } = result as typeof result & { data?: Record<string, unknown> };
       return respond(c, target === 'json' ? invalidDocument(error) : invalidParameter(error, data));
     },
   });
-  const endpoints = new Endpoints(app);
-  app.use(observe(options, endpoints), admit(endpoints));
+  app.use(serve(options, new Endpoints(app)));
   app.notFound((c) => respond(c, c.get('endpoint').miss ?? NOT_FOUND));
-  app.onError((error, c) => {
-    if (error instanceof HTTPException) return error.getResponse();
-    // If `observe` itself has failed, `nodeListener` reports the error.
-    if (c.get('exchange') === undefined) throw error;
-    c.get('exchange').fail(error);
-    // A 503 says that the request had no effect, which is not certain for a write.
-    return respond(c, ['GET', 'HEAD'].includes(c.req.method) ? problemOfError(error) : INTERNAL_ERROR);
-  });
+  app.onError(respondToError);
   openApiRoute(app, options);
   return app;
 }
 
 /** Routes by the canonical path, in which `%2F` is a slash. Hono decodes parameters once more, so `%` stays escaped. */
-function routingPath(target: string): string {
-  const split = splitTarget(target);
+function routingPath(target: string, split = splitTarget(target)): string {
   return (split.type === 'ok' ? split.value.path : target.replace(/[?].*$/s, '')).replaceAll('%', '%25');
 }

@@ -1,7 +1,7 @@
 import { ROOT } from '@metad/kv-store/internal';
 import { allows } from '../credentials/credential.ts';
-import { badParameter, badRequest, type Problem } from '../http/problem.ts';
-import { findNameProblem, findPathProblem, splitTarget } from '../http/target.ts';
+import { badParameter, badRequest, type Checked, type Problem } from '../http/problem.ts';
+import { findNameProblem, findPathProblem, splitTarget, type Target } from '../http/target.ts';
 import { quote } from '../render/quote.ts';
 import type { Endpoint, PortContext } from '../routing/context.ts';
 import type { Endpoints } from '../routing/endpoints.ts';
@@ -17,9 +17,8 @@ const PREVIEW_PATH = '/v1/batch-preview';
 const SELECTORS = ['network', 'address', 'id', 'instance_id', 'host', 'profile', 'tenant'];
 
 /** Refuses a path that is invalid, too long or misleading, and a parameter or a header that the route would ignore. */
-export function checkTarget(c: PortContext, endpoints: Endpoints): Problem | null {
-  const [endpoint, sent] = [c.get('endpoint'), c.get('http').target];
-  const target = splitTarget(sent);
+export function checkTarget(c: PortContext, target: Checked<Target>, endpoints: Endpoints): Problem | null {
+  const { endpoint, http, identity, port } = c.var;
   if (target.type === 'problem') return target.problem;
   const { path, query } = target.value;
   // Hono would read a second "?" as a part of the first parameter's name, and a DELETE would miss its `subs`.
@@ -27,15 +26,15 @@ export function checkTarget(c: PortContext, endpoints: Endpoints): Problem | nul
     return badRequest('the query begins with a second "?"; remove the extra "?" from the URL');
   // Added middleware may serve a path that no route has. Such middleware declares no scope, so only an admin's request
   // reaches it.
-  if (endpoint.miss !== undefined) return allows(c.get('identity'), 'admin') ? null : endpoint.miss;
+  if (endpoint.miss !== undefined) return allows(identity, 'admin') ? null : endpoint.miss;
   const below = path.slice(endpoint.basePath.length) || ROOT;
   c.set('path', below);
   return (
-    findPathProblem(below, c.get('port').limits) ??
-    findEscape(sent, endpoint, endpoints) ??
-    (['GET', 'HEAD'].includes(c.req.method) || endpoint.need === null
+    findPathProblem(below, port.limits) ??
+    findEscape(http.target, endpoint, endpoints) ??
+    (http.method === 'GET' || http.method === 'HEAD' || endpoint.need === null
       ? null
-      : findNameProblem(sent, endpoint.basePath, mayEndInSlash(c.req.method, path, below))) ??
+      : findNameProblem(http.target, endpoint.basePath, mayEndInSlash(http.method, path, below))) ??
     checkParameters(c, query, endpoints) ??
     findIgnoredLease(c, endpoint)
   );
@@ -51,10 +50,9 @@ function mayEndInSlash(method: string, path: string, below: string): boolean {
 }
 
 /** A change that ignored a lease header would take effect although its sender has lost the lease. */
-function findIgnoredLease(c: PortContext, { declared, basePath }: Endpoint): Problem | null {
-  if (declared === undefined || declared.method === 'get') return null;
-  const sent = ['x-metad-if-lease', 'x-metad-lease'].find((name) => c.get('http').header(name) !== undefined);
-  if (sent === undefined || namesIn(declared.request?.headers).includes(sent)) return null;
+function findIgnoredLease(c: PortContext, { declared, basePath, ignoredHeaders }: Endpoint): Problem | null {
+  const sent = ignoredHeaders.find((name) => c.var.http.header(name) !== undefined);
+  if (sent === undefined || declared === undefined) return null;
   return badRequest(`${declared.method.toUpperCase()} ${basePath} cannot depend on a lease; omit ${sent}`);
 }
 

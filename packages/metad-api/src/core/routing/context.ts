@@ -8,8 +8,8 @@ import type { Answer, StreamedAnswer } from '../http/answer.ts';
 import type { ApiRequest } from '../http/api-request.ts';
 import type { Form } from '../http/negotiate.ts';
 import type { Exchange, Observer } from '../http/observer.ts';
-import type { Problem } from '../http/problem.ts';
-import type { PathLimits } from '../http/target.ts';
+import type { Checked, Problem } from '../http/problem.ts';
+import type { PathLimits, Target } from '../http/target.ts';
 import type { Transfers } from '../http/transfers.ts';
 import type { EndTurn } from '../http/write-queue.ts';
 import type { Guard } from './guard.ts';
@@ -49,6 +49,12 @@ export interface Endpoint {
   readonly need: Need | null;
   /** Absent for a route that is not in the OpenAPI document. */
   readonly declared?: RouteConfig | undefined;
+  /** Whether each request belongs in the audit log. */
+  readonly isAudited: boolean;
+  /** Whether a key must not occur twice in one object of the body. */
+  readonly needsUniqueKeys: boolean;
+  /** The lease headers that this route, which changes something, does not support. */
+  readonly ignoredHeaders: readonly string[];
   /** Set if no route has this path and method: 404 or 405. */
   readonly miss?: Problem;
 }
@@ -78,26 +84,31 @@ export interface RequestVariables {
   findWithdrawal: () => Problem | null;
 }
 
+/** Adds the variables that only the middleware and the shared code of routes use. */
+export interface PortVariables extends RequestVariables {
+  port: PortOptions;
+  endpoint: Endpoint;
+  /**
+   * Whether the request is handled only by a route from `addRoute`, without any added middleware. Nothing then reads or
+   * sets headers through Hono, so the response needs no slow `Headers` object.
+   */
+  isPlain: boolean;
+  /** Whether the request has `consistency=local`, and its route knows that parameter. */
+  isLocalRead: boolean;
+  /** A warning that lists the parameters that a read ignores. `respond` sends it. */
+  queryWarning: string | undefined;
+  /** Releases the memory that is reserved for the parsed body. */
+  endTurn: EndTurn | undefined;
+  /** Resolves when a streamed response has ended, to the status for the metrics. */
+  streamed: Promise<number> | undefined;
+  /** Like `findWithdrawal`, but skips the check if the request has arrived in one piece, and has not waited since. */
+  findWithdrawalAfterWait(): Problem | null;
+}
+
 export interface PortEnv {
-  /** The Node.js objects of a request. They are absent if it comes from `app.request()`. */
-  Bindings: Partial<HttpBindings> & { http?: ApiRequest };
-  Variables: RequestVariables & {
-    port: PortOptions;
-    endpoint: Endpoint;
-    /**
-     * Whether the request is handled only by a route from `addRoute`, without any added middleware. Nothing then reads
-     * or sets headers through Hono, so the response needs no slow `Headers` object.
-     */
-    isPlain: boolean;
-    /** Whether the request has `consistency=local`, and its route knows that parameter. */
-    isLocalRead?: boolean;
-    /** A warning that lists the parameters that a read ignores. `respond` sends it. */
-    queryWarning?: string | undefined;
-    /** Releases the memory that is reserved for the parsed body. */
-    endTurn?: EndTurn | undefined;
-    /** Resolves when a streamed response has ended, to the status for the metrics. */
-    streamed?: Promise<number> | undefined;
-  };
+  /** The Node.js objects of a request, and its parsed target. They are absent if it comes from `app.request()`. */
+  Bindings: Partial<HttpBindings> & { http?: ApiRequest; target?: Checked<Target> };
+  Variables: PortVariables;
 }
 
 export type PortApp = OpenAPIHono<PortEnv>;

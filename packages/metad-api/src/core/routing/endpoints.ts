@@ -1,7 +1,7 @@
 import type { RouteConfig } from '@hono/zod-openapi';
 import { isAtOrBelow, ROOT } from '@metad/kv-store/internal';
 import type { RouterRoute } from 'hono/types';
-import { SCOPES } from '../credentials/credential.ts';
+import { SCOPES, type Scope } from '../credentials/credential.ts';
 import type { Need } from '../credentials/permission.ts';
 import { methodNotAllowed, NOT_FOUND } from '../http/problem.ts';
 import type { Endpoint, PortApp } from './context.ts';
@@ -12,7 +12,12 @@ import { namesIn } from './schemas.ts';
  * credential.
  */
 const UNDECLARED: Need = { scopes: ['admin'], path: ROOT };
-const UNKNOWN: Endpoint = { basePath: 'unknown', need: { scopes: [], path: ROOT }, miss: NOT_FOUND };
+/** Requests that need these scopes change or copy the whole cluster. Handlers mark other writes; see `Exchange`. */
+const AUDITED: ReadonlySet<Scope> = new Set<Scope>(['backup', 'membership', 'admin']);
+/** In the bodies of these routes, a repeated key could drop a restriction or a condition. */
+const UNIQUE_KEYS = /^\/v1\/(?:batch|credentials|hosts|mapping|networks|profiles|ranges|rule)\b/;
+const LEASE_HEADERS = ['x-metad-if-lease', 'x-metad-lease'];
+const UNKNOWN: Endpoint = { ...endpointOf('unknown', { scopes: [], path: ROOT }), miss: NOT_FOUND };
 const METHODS = ['GET', 'POST', 'PUT', 'PATCH', 'DELETE'];
 
 export function declarationsOf(app: PortApp): RouteConfig[] {
@@ -83,7 +88,7 @@ export class Endpoints {
       // A declared route whose handler can pass the request on to another route needs `admin`. Otherwise the first
       // route's scope would give access to the second route.
       if (lastMiddleware?.declared && lastMiddleware.declared !== endpoint.declared)
-        return { ...lastMiddleware, need: UNDECLARED };
+        return endpointOf(lastMiddleware.basePath, UNDECLARED, lastMiddleware.declared);
       if (!isMiddleware) return endpoint;
       lastMiddleware = endpoint;
     }
@@ -95,10 +100,24 @@ export class Endpoints {
     const declared = declarationsOf(this.#app).find(
       (one) => one.method.toUpperCase() === method && one.path.replace(/\/{(.+?)}/g, '/:$1') === path,
     );
-    const endpoint = { basePath: basePathOf(path), need: needOf(declared), declared };
+    const endpoint = endpointOf(basePathOf(path), needOf(declared), declared);
     this.#byRoute.set(route, endpoint);
     return endpoint;
   }
+}
+
+function endpointOf(basePath: string, need: Need | null, declared?: RouteConfig): Endpoint {
+  const [scopes, headers] = [need?.scopes ?? [], namesIn(declared?.request?.headers)];
+  const isWrite = declared !== undefined && declared.method !== 'get';
+  return {
+    basePath,
+    need,
+    declared,
+    // A route that accepts every scope, such as `/v1/whoami`, is not audited.
+    isAudited: scopes.length < SCOPES.length && scopes.some((scope) => AUDITED.has(scope)),
+    needsUniqueKeys: UNIQUE_KEYS.test(basePath),
+    ignoredHeaders: isWrite ? LEASE_HEADERS.filter((name) => !headers.includes(name)) : [],
+  };
 }
 
 function needOf(route: RouteConfig | undefined): Need | null {

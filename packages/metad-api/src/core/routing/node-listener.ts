@@ -17,7 +17,7 @@ export function nodeListener(app: PortApp, observer: Pick<Observer, 'onError'>):
   const listener = getRequestListener(
     (request, env) => {
       const { incoming, outgoing } = env as HttpBindings;
-      return app.fetch(request, { incoming, outgoing, http });
+      return app.fetch(request, { incoming, outgoing, http, target: http && splitTarget(http.target) });
     },
     {
       // `dropRest` discards an unread body instead, and leaves a slow sender more time to get its response.

@@ -1,11 +1,9 @@
 import { type Operations, type Precondition, version } from '@metad/kv-store';
 import { segmentsOf } from '@metad/kv-store/internal';
-import type { MiddlewareHandler } from 'hono';
 import { z } from 'zod';
 import { readEtags } from '../../http/etag.ts';
 import { badRequest, type Checked, ok, refuse } from '../../http/problem.ts';
-import type { PortEnv } from '../../routing/context.ts';
-import { respond } from '../../routing/respond.ts';
+import { checking } from '../../routing/add-route.ts';
 import { notAnAddress } from '../commands/named-network.ts';
 import type { TreeKind } from '../commands/tree-commands.ts';
 import { WRITE_HEADERS } from './write.ts';
@@ -65,15 +63,13 @@ export function conditionsOfRecord(
 }
 
 /** Refuses conditions where they are not supported. Ignoring them could overwrite changes that the client wants to keep. */
-export const refuseConditions: MiddlewareHandler<PortEnv> = async (c, next) => {
-  if ((c.req.header('if-match') ?? c.req.header('if-none-match')) === undefined) return await next();
-  return respond(
-    c,
-    badRequest(
-      'If-Match and If-None-Match are only supported for data, mappings, rules, hosts, profiles, ranges and networks',
-    ),
-  );
-};
+export const refuseConditions = checking(({ var: { http } }) =>
+  (http.header('if-match') ?? http.header('if-none-match')) === undefined
+    ? null
+    : badRequest(
+        'If-Match and If-None-Match are only supported for data, mappings, rules, hosts, profiles, ranges and networks',
+      ),
+);
 
 function readMatch(header: string, at: Pick<Precondition, 'tree' | 'path'>): Checked<Precondition> {
   const list = readEtags(header);
