@@ -25,5 +25,5 @@ body:
       description: >-
         Run `metadctl debug` while the problem is occurring, and drag the `.tar.gz` file into this field.
         The bundle contains no tokens, keys or stored values, but it does contain addresses and network names.
-        See `docs/operations/monitoring.md#support-bundles` for details. Attachments are public, so never attach
+        See `docs/operations/support-bundles.md` for details. Attachments are public, so never attach
         a backup or a data directory, and check any log lines that you paste for secrets.

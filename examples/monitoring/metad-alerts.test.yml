@@ -462,7 +462,7 @@ tests:
             exp_annotations:
               summary: "2 gateways of metad have stopped contacting the cluster: their VMs get no metadata"
               action: Find the silent gateways with metadctl gateway list, and start them. If a hypervisor is off on purpose, run metadctl gateway mute NAME.
-              page: docs/operations/monitoring.md#gateways
+              page: docs/operations/vm-operations.md#gateways
 
   - name: a network refuses a VM for a while, and one node alone raises no alert
     interval: 1m

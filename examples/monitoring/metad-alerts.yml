@@ -59,7 +59,7 @@ groups:
         annotations:
           summary: "{{ $value }} gateways of {{ $labels.job }} have stopped contacting the cluster: their VMs get no metadata"
           action: Find the silent gateways with metadctl gateway list, and start them. If a hypervisor is off on purpose, run metadctl gateway mute NAME.
-          page: docs/operations/monitoring.md#gateways
+          page: docs/operations/vm-operations.md#gateways
 
       - alert: MetadGatewayProblem
         expr: min by (job, problem) (metad_gateway_problems{problem!="silent"}) > 0
@@ -67,7 +67,7 @@ groups:
         annotations:
           summary: "{{ $value }} gateways of {{ $labels.job }} have the problem {{ $labels.problem }}"
           action: Find the gateways with metadctl gateway list, and run metadctl gateway show NAME for the details.
-          page: docs/operations/monitoring.md#gateways
+          page: docs/operations/vm-operations.md#gateways
 
       - alert: MetadEnrollmentProblem
         expr: min by (job, problem) (metad_enrollment_problems) > 0
@@ -109,7 +109,7 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} is stale, although it knows a leader"
           action: Look for a full or slow disk and a slow network. If guests connect to this node without a proxy, stop the node so that they move to another one.
-          page: docs/operations/fail-over.md#stale-nodes
+          page: docs/operations/failover.md#stale-nodes
 
       - alert: MetadNodeBehind
         # Far behind, or behind without any progress.
@@ -255,7 +255,7 @@ groups:
           action: >-
             Read the log of the backup job, for example with journalctl -u metad-backup. If the location is no longer used, run
             metadctl backup-place retire.
-          page: docs/operations/backup-and-restore.md#watch-it
+          page: docs/operations/off-site-backups.md#watch-it
 
       - alert: MetadClockWrong
         expr: abs(metad_clock_skew_seconds) > 1

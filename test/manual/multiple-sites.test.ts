@@ -16,6 +16,7 @@ import { read, stepsIn } from './markdown.ts';
 // Follows the page with its settings and distances. The guests are behind a gateway at site C.
 
 const PAGE = 'docs/operations/multiple-sites.md';
+const VM_PAGE = 'docs/operations/vm-operations.md';
 const SITE_C = [3, LEARNER];
 const USER_DATA = '/latest/user-data';
 
@@ -24,9 +25,9 @@ const nodes = new FaultySite(cluster);
 /** The ports of a registered guest, of one in a network with `maxLag`, and of one that is registered later. */
 const guests = { usual: 0, strict: 0, late: 0 };
 
-/** Each YAML block of the page begins with a comment that lists its nodes. */
+/** Each YAML block of the two pages begins with a comment that lists its nodes. */
 function flagsOf(id: number): string[] {
-  const blocks = [...read(PAGE).matchAll(/^```yaml\n# (nodes? .*)\n([^`]*)/gm)];
+  const blocks = [...(read(PAGE) + read(VM_PAGE)).matchAll(/^```yaml\n# (nodes? .*)\n([^`]*)/gm)];
   const settings = blocks.filter(([, ids]) => ids?.includes(String(id))).map(([, , text]) => text);
   const file = join(cluster.scratch('config'), 'metad.yaml');
   writeFileSync(file, settings.join(''));

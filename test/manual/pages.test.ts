@@ -37,7 +37,7 @@ const RELEASED_LINKS = [
     'enrollment.md#refusals',
     'enrollment.md#the-tenant-boundary',
     'enrollment.md#warnings',
-    'fail-over.md#stale-nodes',
+    'failover.md#stale-nodes',
     'gateways.md#unserved-vms',
     'incidents.md#a-corrupt-state',
     'incidents.md#a-damaged-log',

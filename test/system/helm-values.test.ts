@@ -65,7 +65,7 @@ describe('the chart', await needs('helm'), () => {
   });
 
   test('the backup job takes each variable of a bucket from its Secret, but those with a second name', async () => {
-    const page = readFileSync(join(ROOT, 'docs/operations/backup-and-restore.md'), 'utf8');
+    const page = readFileSync(join(ROOT, 'docs/operations/off-site-backups.md'), 'utf8');
     const names = page.match(/(?<=^\| (`\w+`, )?`)(AWS_\w+|\w+_PROXY)/gm) ?? [];
     const job = await sh(
       `helm template ${CHART} --set image=metad,backups.target=s3://a/b,backups.recipients={age1a}`,

@@ -8,7 +8,7 @@ import { ROOT, sh } from './shell.ts';
 export async function buildImage(folder: string): Promise<string> {
   await install('podman', 'buildah', 'runc');
   const podman = configurePodman(folder);
-  const [build = ''] = commandsIn('docs/operations/start-a-cluster.md', '## In a container');
+  const [build = ''] = commandsIn('docs/operations/packages.md', '## In a container');
   // Registries can't be reached from everywhere. The base image gets the same files from Debian's packages.
   const base = `tar -C ${await debianRoot('bookworm')} -c . | podman import - docker.io/library/debian:12-slim`;
   await sh(`${podman} unshare --mount bash -ec "$1"`, `${base}; cd ${ROOT}; ${build}`);

@@ -18,7 +18,7 @@ describe('SeaweedFS', WITH_SEAWEED, () => {
 
   // One story, on Debian servers with systemd. The commands of the pages run as they are written, but for the endpoint.
   describe('and the page on off-site backups', () => {
-    const PAGE = 'backup-and-restore.md';
+    const PAGE = 'off-site-backups.md';
     const SERVERS = ['10.0.0.1', '10.0.0.2', '10.0.0.3'];
     const [OPERATOR, GUEST] = ['10.0.0.9', '10.0.0.11'];
     let machines: Machines;
@@ -79,8 +79,8 @@ describe('SeaweedFS', WITH_SEAWEED, () => {
     });
 
     test('Set up the timer by hand: one voter stores a backup, and the others skip', async () => {
-      for (const heading of ['## Set up the timer by hand', '## After a restore'])
-        await follow(PAGE, heading);
+      await follow(PAGE, '## Set up the timer by hand');
+      await follow('backup-and-restore.md', '## After a restore');
       expect(await operate('metadctl status')).toMatch(/last backup: \d+s ago/);
       expect(await backups()).toHaveLength(1);
       expect((await onAll('journalctl -u metad-backup')).match(/skipped: this period/g)).toHaveLength(2);
@@ -147,7 +147,7 @@ describe('SeaweedFS', WITH_SEAWEED, () => {
       const before = await backups();
       expect(await operate('metadctl check health')).toContain('this cluster was restored');
       await operate('sed -i s/^KEEP=.*/KEEP=1/ backup.env');
-      await follow(PAGE, '## After a restore');
+      await follow('backup-and-restore.md', '## After a restore');
       expect(await operate('metadctl check health && metadctl status')).toMatch(/last backup: \d+s ago/);
       const after = await backups();
       expect(after).toEqual([

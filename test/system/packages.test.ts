@@ -11,7 +11,7 @@ import { printTimeToServe, UNTIL_READY } from './time-to-serve.ts';
 
 // The packages of a release work outside of a checkout. runbooks.test.ts has the Debian package.
 
-const INSTALL = 'docs/operations/start-a-cluster.md';
+const INSTALL = 'docs/operations/packages.md';
 
 let folder: string;
 let terminals: Terminals;
@@ -54,7 +54,7 @@ async function expectCluster(bin: string): Promise<void> {
 }
 
 test('each package has a checksum', async () => {
-  const [check] = commandsIn(INSTALL, '## Packages');
+  const [check] = commandsIn(INSTALL, '## Build and verify');
   expect((await sh(`cd ${RELEASE}; ${check}`)).match(/: OK$/gm)).toHaveLength(missingGo === null ? 22 : 10);
 });
 

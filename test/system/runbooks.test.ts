@@ -99,7 +99,10 @@ describe('the runbooks', () => {
     expect(await ask('rules')).toContain('MetadNodeDown');
   });
 
-  test('Certificates', () => follow('certificates.md'));
+  test('Certificates', async () => {
+    await follow('learners.md', '### TLS on the manage port');
+    await follow('certificates.md');
+  });
 
   test('Hosts, credentials and a full disk', async () => {
     await follow('hosts.md');
