@@ -70,9 +70,7 @@ export function createManageApp(options: {
     version: () => replica.version(),
     now: () => clusterTimeOf(replica),
   });
-  feed.listen((changes) => {
-    if (changes.some(({ type }) => type === 'reset')) credentials.forget();
-  });
+  feed.onReset(credentials.forget);
   const app = createPortApp({
     name: 'manage',
     observer,

@@ -58,8 +58,8 @@ export class LongReads {
 
   constructor(parts: ReadParts) {
     this.#parts = parts;
-    parts.feed.listen((changes) => {
-      if (changes.some((change) => change.type === 'reset')) for (const read of this.#running) read.outdate();
+    parts.feed.onReset(() => {
+      for (const read of this.#running) read.outdate();
     });
   }
 

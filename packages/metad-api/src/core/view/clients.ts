@@ -48,8 +48,7 @@ export class Clients {
     this.reader = new EntitlementReader(sources);
     this.#maxEntitlements = maxEntitlements;
     this.#records = new SecondChanceCache(RECORDS_PER_ENTITLEMENT * maxEntitlements);
-    feed.listenFirst((changes) => {
-      if (!changes.some(({ type }) => type === 'reset')) return;
+    feed.onReset(() => {
       this.epoch += 1;
       this.#inUseAt = null;
       this.#records.clear();

@@ -7,7 +7,7 @@ export interface Feed {
   readonly publishedVersion: Version;
   readonly latest: { concernsClient(client: string, source: string | null, since: Version): boolean };
   covers(since: Version): boolean;
-  listen(listener: (changes: readonly Change[]) => void): void;
-  listenFirst(listener: (changes: readonly Change[]) => void): void;
+  listen(listener: (changes: readonly Change[]) => void, types?: readonly Change['type'][]): void;
+  onReset(listener: () => void): void;
   read<T>(readView: (view: StateView, version: Version) => T): T;
 }

@@ -5,6 +5,24 @@ import type { ChangeStamps } from './change-stamps.ts';
 import { ChangeWindow, type NamedChange, type WindowLimits } from './change-window.ts';
 import { type LeafVisitor, someLeafAt } from './changed-leaves.ts';
 
+interface Listener {
+  readonly onChanges: (changes: readonly Change[]) => void;
+  /** The bits of the types of changes that concern it. */
+  readonly types: number;
+}
+
+const BITS: Readonly<Record<Change['type'], number>> = {
+  data: 1,
+  mapping: 2,
+  rules: 4,
+  owner: 8,
+  network: 16,
+  settings: 32,
+  lease: 64,
+  reset: 128,
+};
+const ALL_TYPES = -1;
+
 /**
  * Publishes the changes that this node has applied to the caches, long polls and streams of this package. It is their
  * only subscription to the replica, and keeps the most recent changes in a `ChangeWindow`.
@@ -16,7 +34,7 @@ import { type LeafVisitor, someLeafAt } from './changed-leaves.ts';
 export class ChangeFeed {
   readonly #replica: Replica;
   readonly #window: ChangeWindow;
-  readonly #listeners: ((changes: readonly Change[]) => void)[] = [];
+  readonly #listeners: Listener[] = [];
   readonly #unsubscribe: () => void;
   #published: Version;
   #version: Version;
@@ -68,14 +86,23 @@ export class ChangeFeed {
     return this.#isLive;
   }
 
-  /** Calls `listener` for each batch with changes. Listeners are called in the order in which they were added. */
-  listen(listener: (changes: readonly Change[]) => void): void {
-    this.#listeners.push(listener);
+  /**
+   * Calls `onChanges` for each batch with changes. With `types`, it skips the batches that have neither a change of these
+   * types nor a `reset`. Listeners are called in the order in which they were added.
+   */
+  listen(onChanges: Listener['onChanges'], types?: readonly Change['type'][]): void {
+    const bits = types?.reduce((sum, type) => sum | BITS[type], BITS.reset);
+    this.#listeners.push({ onChanges, types: bits ?? ALL_TYPES });
   }
 
   /** Like `listen`, but ahead of the other listeners. A cache must know of a change before any of them reads from it. */
-  listenFirst(listener: (changes: readonly Change[]) => void): void {
-    this.#listeners.unshift(listener);
+  listenFirst(onChanges: Listener['onChanges']): void {
+    this.#listeners.unshift({ onChanges, types: ALL_TYPES });
+  }
+
+  /** Like `listenFirst`, but only for a `reset`, after which anything may have changed, even at the same version. */
+  onReset(onChanges: () => void): void {
+    this.#listeners.unshift({ onChanges, types: BITS.reset });
   }
 
   /** Reads in one transaction, and notes its version. */
@@ -128,20 +155,28 @@ export class ChangeFeed {
     this.#unsubscribe();
   }
 
+  readonly #readSkipped: Listener = {
+    types: ALL_TYPES,
+    onChanges: () => {
+      this.#skipped = this.read((view) => view.skippedVersions());
+    },
+  };
+
   #publish(batch: AppliedBatch): void {
-    for (const change of batch.changes) this.#window.push(change);
+    let types = 0;
+    for (const change of batch.changes) {
+      this.#window.push(change);
+      types |= BITS[change.type];
+    }
     const mayHaveSkipped = batch.version - this.#published >= MIN_SKIP;
     if (batch.version > this.#published) this.#published = batch.version;
     this.noteVersion(batch.version);
     if (batch.changes.length === 0) return;
     // A damaged row can make a listener throw. Caches and long polls must learn of the changes regardless.
     const errors: unknown[] = [];
-    const readSkipped = (): void => {
-      this.#skipped = this.read((view) => view.skippedVersions());
-    };
-    for (const listener of mayHaveSkipped ? [readSkipped, ...this.#listeners] : this.#listeners) {
+    for (const listener of mayHaveSkipped ? [this.#readSkipped, ...this.#listeners] : this.#listeners) {
       try {
-        listener(batch.changes);
+        if ((listener.types & types) !== 0) listener.onChanges(batch.changes);
       } catch (error) {
         errors.push(error);
       }

@@ -118,7 +118,7 @@ export class HistoryIndexes {
 
   constructor(feed: ChangeFeed) {
     // A repair can replace the history.
-    feed.listenFirst((changes) => changes.some(({ type }) => type === 'reset') && this.#drop());
+    feed.onReset(() => this.#drop());
   }
 
   /** Returns an index with the changes after `since`: all that the view has, or as many as `isEnough` needs. */

@@ -133,12 +133,15 @@ export class Networks {
       load: readNetwork,
     });
     this.#noteDamage(() => this.#loadAll());
-    feed.listen((changes) => {
-      for (const change of changes) {
-        if (change.type === 'reset') this.#noteDamage(() => this.#loadAll());
-        else if (change.type === 'network') this.#noteDamage(() => this.#load(change.hosts));
-      }
-    });
+    feed.listen(
+      (changes) => {
+        for (const change of changes) {
+          if (change.type === 'reset') this.#noteDamage(() => this.#loadAll());
+          else if (change.type === 'network') this.#noteDamage(() => this.#load(change.hosts));
+        }
+      },
+      ['network'],
+    );
   }
 
   /**

@@ -108,10 +108,15 @@ export class Gateways {
     this.#now = now;
     this.#restoreHold = restoreHold;
     this.#maxNics = maxEntries / 4;
-    feed.listen((changes) => {
-      for (const change of changes) if (change.type === 'owner') this.#forgetRemovedNics(change.hosts.length);
-      // A repair replaces the rows without a new version.
-      if (!changes.some(({ type }) => type === 'reset')) return;
+    feed.listen(
+      (changes) => {
+        for (const change of changes)
+          if (change.type === 'owner') this.#forgetRemovedNics(change.hosts.length);
+      },
+      ['owner'],
+    );
+    // A repair replaces the rows without a new version.
+    feed.onReset(() => {
       this.#found.clear();
       this.#assignments = null;
     });

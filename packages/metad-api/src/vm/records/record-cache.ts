@@ -36,6 +36,7 @@ export class RecordCache<V> {
     this.#options = options;
     this.#entries = new SecondChanceCache(options.maxEntries);
     options.feed.listen((changes) => {
+      if (this.#entries.weight === 0) return;
       for (const change of changes) {
         if (change.type === 'reset' || options.isClearedBy?.(change)) this.#entries.clear();
         else if ('hosts' in change && options.changedBy.includes(change.type))

@@ -116,9 +116,9 @@ export class Sessions implements TokenCheck {
   constructor(parts: SessionParts) {
     this.#feed = parts.feed;
     this.#parts = parts;
-    parts.feed.listen((changes) => {
-      // A replaced state may have another policy at the same version.
-      if (changes.some((change) => change.type === 'reset')) this.#mustRead = true;
+    // A replaced state may have another policy at the same version.
+    parts.feed.onReset(() => {
+      this.#mustRead = true;
     });
   }
 

@@ -54,10 +54,10 @@ export class GatewayRequests {
 
   constructor(parts: RequestParts) {
     this.#parts = parts;
-    parts.feed.listen((changes) => {
-      if (changes.some(({ type }) => type === 'settings' || type === 'reset'))
-        for (const writer of this.#withdrawable) writer.endIfWithdrawn();
-    });
+    const endWithdrawn = (): void => {
+      for (const writer of this.#withdrawable) writer.endIfWithdrawn();
+    };
+    parts.feed.listen(endWithdrawn, ['settings']);
   }
 
   /** Handles one request of a connection that has proved the key `fingerprint`. Never throws. */

@@ -25,9 +25,10 @@ export class UnservedHosts {
   constructor(feed: ChangeFeed, gateways: GatewayContacts) {
     this.#feed = feed;
     this.#gateways = gateways;
-    feed.listen((changes) => {
-      if (changes.some(({ type }) => type === 'owner' || type === 'reset')) this.#lookedUp = new WeakMap();
-    });
+    const forget = (): void => {
+      this.#lookedUp = new WeakMap();
+    };
+    feed.listen(forget, ['owner']);
   }
 
   /** Looks up the hosts of the unserved NICs of each gateway, unless neither its report nor any host has changed. */
