@@ -111,14 +111,13 @@ test('two commands make a learner behind a firewall, in a cluster with certifica
 test("the tour's learner joins after the leader was killed, and leaves when it stops", async () => {
   const terminals = await openTerminals();
   await terminals.start('npm start', 'Ctrl-C stops');
-  const blocks = commandsIn('docs/guide/try-it.md');
-  const [setUp = ''] = blocks;
-  const invite = blocks.find((block) => block.includes('member invite'));
+  const [setUp = ''] = commandsIn('docs/guide/try-it.md');
+  const invite = commandsIn('README.md').find((block) => block.includes('member invite'));
   const [, read, shown] =
-    /^\$ (curl \S+:8083\S+)\n(.*)/m.exec(readFileSync(join(ROOT, 'docs/guide/try-it.md'), 'utf8')) ?? [];
+    /^\$ (curl \S+:8083\S+)\n(.*)/m.exec(readFileSync(join(ROOT, 'README.md'), 'utf8')) ?? [];
   await terminals.run(`${setUp} metadctl transfer-leader 3`);
   await terminals.killListener(9613);
-  await terminals.run(`${setUp} metadctl put /clusters/shop/release 2.6.0`);
+  await terminals.run(`${setUp} metadctl put /clusters/shop/release 2.5.0`);
   await terminals.start(`export TMPDIR=~\n${setUp}${invite}`);
   await terminals.untilSuccess(`[ "$(${read})" = '${shown}' ]`);
   await terminals.killListener(8083, 'INT');

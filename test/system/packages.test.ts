@@ -102,8 +102,7 @@ test("the npm packages serve the tour's example, which has types", async () => {
   });
   await expectService(`${folder}/bin/metadctl`);
 
-  const [, example = ''] =
-    /```js\n(.*?)```/s.exec(readFileSync(join(ROOT, 'docs/guide/try-it.md'), 'utf8')) ?? [];
+  const [, example = ''] = /```ts\n(.*?)```/s.exec(readFileSync(join(ROOT, 'README.md'), 'utf8')) ?? [];
   writeFileSync(join(folder, 'example.ts'), example.replace('@metad/metad-api/client', 'metad-client'));
   await sh(`cd ${folder}; test -s node_modules/metad-client/README.md; test ! -e node_modules/@types/node
     env -u npm_config_local_prefix npm install @types/node@26`);

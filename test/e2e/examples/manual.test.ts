@@ -45,10 +45,6 @@ test.for(['docs/client.md', 'release/client/README.md'])('%s reads its own write
   expect(await outputOfNode('--input-type=module', '--eval', program)).toBe('3.0.0\n');
 });
 
-test("the README shows the guide's watcher, which tours.test.ts runs", () => {
-  expect(codeBlock('README.md', 'ts')).toBe(codeBlock('docs/guide/try-it.md', 'js'));
-});
-
 test('a node changes a list as docs/api.md says', async () => {
   const [, section = ''] = read('docs/api.md').split(/\n### Change a list\n(.*?)\n##/s);
   const rows = [...section.matchAll(/^\| `(.+?)` +\| `(.+?)` +\|/gm)];

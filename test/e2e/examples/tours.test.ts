@@ -29,13 +29,13 @@ interface Step {
   readonly output: string | null;
 }
 
-/** An `sh` or `js` block is one step. A `console` block has one for each `$`. */
+/** An `sh` or `ts` block is one step. A `console` block has one for each `$`. */
 function stepsIn(page: string): Step[] {
   const blocks = readFileSync(join(ROOT, page), 'utf8').matchAll(/^```(\w+)\n(.*?)^```$/gms);
   return [...blocks].flatMap(([, language, block = '']): Step[] => {
     if (language === 'sh') return [{ command: block, output: null }];
-    if (language === 'js')
-      return [{ command: `node --input-type=module << 'END'\n${block}END`, output: null }];
+    if (language === 'ts')
+      return [{ command: `node --input-type=module-typescript << 'END'\n${block}END`, output: null }];
     const commands = block.matchAll(/^\$ (.*)\n((?:(?!\$ ).*\n)*)/gm);
     return [...commands].map(([, command = '', output = '']) => ({ command, output }));
   });
@@ -156,11 +156,11 @@ async function waitAndWrite(reader: Reader, next: string): Promise<void> {
 }
 
 /** Starts a learner, follows the steps up to the one that contains `next`, and stops the learner. */
-async function readFromLearner(reader: Reader, next: string, voterPort: number): Promise<void> {
+async function readFromLearner(reader: Reader, next: string): Promise<void> {
   const learner = reader.inAnotherTerminal('metad');
   await reader.runUpTo(next);
   expect(await learner.end('SIGINT')).toEqual({ code: 0, signal: null });
-  await reader.untilMetric(voterPort, 'metad_invited_learners 0');
+  await reader.untilMetric(9611, 'metad_invited_learners 0');
 }
 
 // Without node 1, the first endpoint of metadctl and of the client is gone.
@@ -173,24 +173,21 @@ test.for(isLong ? [1, 2, 3] : [1])(
     const kills = reader.stepsLeft.filter(({ command }) => command.includes('kill'));
     expect(kills.map(({ command }) => command)).toEqual(['kill -9 $(cat .metad/leader.pid)']);
     await waitAndWrite(reader, 'member invite');
-    await readFromLearner(reader, 'user-data', 9611);
+    await readFromLearner(reader, 'MetadClient');
+    const program = reader.inAnotherTerminal('node');
+    await expect.poll(() => program.log).toMatch(/^\d+ 2\.5\.0\n/);
     // The guide starts from the sample data.
     await reader.run('metadctl put /clusters/shop/release 2.4.1');
-    await waitAndWrite(reader, 'metadctl delete');
     await reader.runUpTo('kill -9');
 
     await reader.run(`metadctl transfer-leader ${leader}`);
     await expect.poll(() => reader.log.match(/\d(?=(?: now)? leads in)/g)?.at(-1)).toBe(String(leader));
     const pid = readFileSync(reader.pidFile, 'utf8');
-    await reader.runUpTo('member invite');
+    await reader.runUpTo();
     await expect.poll(() => reader.log.match(/Node \d has ended/g)).toEqual([`Node ${leader} has ended`]);
     // The id of an ended process may be reused.
     expect(existsSync(reader.pidFile) && readFileSync(reader.pidFile, 'utf8')).not.toBe(pid);
 
-    await readFromLearner(reader, 'MetadClient', leader === 1 ? 9612 : 9611);
-
-    const program = reader.inAnotherTerminal('node');
-    await expect.poll(() => program.log).toMatch(/^\d+ 2\.6\.0\n/);
-    expect(reader.stepsLeft).toEqual([]);
+    await expect.poll(() => program.log).toMatch(/^\d+ 2\.6\.0\n/m);
   },
 );
