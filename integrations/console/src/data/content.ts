@@ -1,5 +1,5 @@
 import { parentOf, ROOT } from '@metad/kv-store/internal/portable';
-import type { BatchOperation, MetadManageClient } from '@metad/metad-api/client';
+import type { BatchOperation, LeasedValue, MetadManageClient } from '@metad/metad-api/client';
 import { formatYaml } from '../../../operator-shared/src/files/format-yaml.ts';
 import { Leaves } from '../../../operator-shared/src/files/leaves.ts';
 import { parseTree } from '../../../operator-shared/src/files/parse-tree.ts';
@@ -31,6 +31,8 @@ export interface Content {
   readonly isComplete: boolean;
   /** Whether the content is complete, and small enough for the editor. */
   readonly isEditable: boolean;
+  /** The values that belong to a lease. A draft that the console of an earlier release has saved does not have them. */
+  readonly leased?: readonly LeasedValue[];
   readonly version: number;
 }
 
@@ -39,10 +41,17 @@ export async function readContent(
   path: string,
   options: Partial<ReadOptions>,
 ): Promise<Content> {
+  const leasedPaths = new Set<string>();
   const { leaves, isComplete, version } = await client.data.firstLeaves(path, {
     ...options,
     pageSize: MAX_VALUES,
+    onLeased: (leaf) => leasedPaths.add(leaf),
   });
+  const leased: LeasedValue[] = [];
+  if (leasedPaths.size > 0)
+    for await (const value of client.leases.values(path, options)) {
+      if (leased.push(value) === leasedPaths.size) break;
+    }
   const characters = leaves.reduce((sum, [, value]) => sum + value.length, 0);
   const lines = leaves.reduce((sum, [, value]) => sum + value.split('\n', MAX_LINES + 1).length, 0);
   return {
@@ -50,6 +59,7 @@ export async function readContent(
     values: new Map(leaves),
     isComplete,
     isEditable: isComplete && characters <= MAX_CHARACTERS && lines <= MAX_LINES,
+    leased,
     version,
   };
 }

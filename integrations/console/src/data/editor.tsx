@@ -8,7 +8,7 @@ import { Differences } from '../parts/differences.tsx';
 import { TextArea } from '../parts/fields.tsx';
 import { useFocusReturn } from '../parts/layout.tsx';
 import { findLengthError } from '../parts/limits.ts';
-import { Failure, messageOf, Notice } from '../parts/notice.tsx';
+import { Failure, messageOf, Notice, Warnings } from '../parts/notice.tsx';
 import { Secret } from '../parts/secret.tsx';
 import { shortened } from '../parts/text.tsx';
 import { mayDiscard } from '../state/drafts.ts';
@@ -27,6 +27,7 @@ import {
   sourceOf,
   valuesIn,
 } from './content.ts';
+import { leaseWarnings } from './leased-values.tsx';
 import { UncoveredValues, useUncovered, withUncovered } from './uncovered-values.tsx';
 
 const YAML_START = /^[\w.-]+:\s/;
@@ -188,6 +189,7 @@ export function Editor({ draft, present = draft.base, onChange, onSaved }: Props
                 <p>Check the differences of {shortened(overridden.join(', '))}.</p>
               </Notice>
             )}
+            <Warnings of={leaseWarnings(present.leased ?? [], mine)} />
             <Differences of={mine} />
             <UncoveredValues read={uncovered} />
           </>

@@ -21,6 +21,7 @@ import { useSession } from '../state/session.ts';
 import { useRead } from '../state/use-read.ts';
 import { type Content, readContent } from './content.ts';
 import { type Draft, draftOf, Editor } from './editor.tsx';
+import { LeaseBadge, LeaseNotice, leaseWarnings } from './leased-values.tsx';
 import { withUncovered } from './uncovered-values.tsx';
 
 const TABS = ['Content', 'Readers', 'History'] as const;
@@ -155,7 +156,7 @@ function Crumbs({ path }: { readonly path: string }) {
 
 /** Shows a single value as text, and a branch as a table. `onCreate` is null if the user can't create the path. */
 function StoredValues({
-  content: { path, values, isComplete, isEditable },
+  content: { path, values, isComplete, isEditable, leased = [] },
   onCreate,
 }: {
   readonly content: Content;
@@ -177,10 +178,12 @@ function StoredValues({
       </Empty>
     );
   const ownValue = values.get(path);
+  const leaseAt = (leaf: string) => leased.find((one) => one.path === leaf);
   const tooLargeNote = isEditable ? '' : '. That is too large to edit here; use metadctl edit.';
   if (ownValue !== undefined && values.size === 1)
     return (
       <>
+        <LeaseNotice of={leaseAt(path)} />
         <Block label="Stored value" of={ownValue} />
         <footer class="row muted">
           <span class="grow">{plural(ownValue.length, 'character') + tooLargeNote}</span>
@@ -196,7 +199,8 @@ function StoredValues({
           .map(([leaf, value]) => (
             <tr key={leaf}>
               <th scope="row">
-                <DataLink path={leaf} text={leaf.slice(path === ROOT ? 1 : path.length + 1)} />
+                <DataLink path={leaf} text={leaf.slice(path === ROOT ? 1 : path.length + 1)} />{' '}
+                <LeaseBadge of={leaseAt(leaf)} />
               </th>
               <td>
                 <Value of={value} />
@@ -215,7 +219,7 @@ function StoredValues({
 
 /** Plans to delete a path, and the hidden values that this would uncover. */
 async function planDeletion(path: string, { client, signal }: PlanContext): Promise<Plan> {
-  const { values, isComplete, version } = await readContent(client, path, { signal });
+  const { values, isComplete, leased = [], version } = await readContent(client, path, { signal });
   const removed = differencesOf({ path, before: values, after: new Map() });
   const uncovered = await findUncovered(client, { roots: [path], values, version }, removed, { signal });
   const hidden = uncovered.differences;
@@ -225,6 +229,7 @@ async function planDeletion(path: string, { client, signal }: PlanContext): Prom
       ...(isComplete ? [] : ['The whole branch will be deleted, including values that are not listed here']),
       ...(hidden.length > 0 ? [`This also deletes ${plural(hidden.length, 'hidden value')}`] : []),
       ...uncovered.warnings,
+      ...leaseWarnings(leased, removed),
     ],
     batch: withUncovered({ if: [{ path, version }], do: [deletionOf(path)] }, uncovered),
   };

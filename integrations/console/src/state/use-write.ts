@@ -39,11 +39,15 @@ export function useWrite(request: unknown): Write {
       const { version, isFinal } = result;
       pendingWrite.current = null;
       setState({ isBusy: false, error: null });
-      announce({
-        text: `${done} as version ${version}.${isFinal ? " It can't be undone." : ''}`,
-        warnings: warningsIn(result),
-        version,
-      });
+      const warnings = warningsIn(result);
+      // Such a write creates no version, so `version` is that of another write.
+      if (result.isUnchanged) announce({ text: 'Nothing was changed.', warnings });
+      else
+        announce({
+          text: `${done} as version ${version}.${isFinal ? " It can't be undone." : ''}`,
+          warnings,
+          version,
+        });
       return result;
     } catch (error) {
       if (!mayHaveApplied(error) && !isKind(error, 'unavailable')) pendingWrite.current = null;

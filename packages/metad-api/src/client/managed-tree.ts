@@ -149,13 +149,17 @@ export class ManagedTree {
   /**
    * Returns the first page of the `[path, value]` pairs at and below a path, and the version at which the page was
    * read. To make a later write fail if the path has changed in the meantime, pass that version in the write's `onlyIf`
-   * option.
+   * option. `onLeased` is called for each value of the page that belongs to a lease.
    */
-  async firstLeaves(path = '/', given: LeavesOptions = {}): Promise<FirstLeaves> {
+  async firstLeaves(
+    path = '/',
+    given: LeavesOptions & { readonly onLeased?: (path: string) => void } = {},
+  ): Promise<FirstLeaves> {
     const { query, options } = leafRequestOf(given);
     const { document, version } = await this.#calls.read(this.#target(path, query), options);
     if (document === null) return { leaves: [], isComplete: true, version };
-    const { leaves, cursor } = expectLeafPage(document, query);
+    const { leaves, cursor, leased = [] } = expectLeafPage(document, query);
+    for (const one of leased) given.onLeased?.(one);
     return { leaves: Object.entries(leaves), isComplete: cursor === null, version };
   }
 
