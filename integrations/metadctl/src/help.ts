@@ -11,6 +11,7 @@ const SUMMARIES: Readonly<Record<string, string>> = {
   find: 'Search keys and values for a string',
   watch: 'Print each change, or run a command after each change',
   lock: 'Run a command while holding a lease',
+  lease: 'Show and break leases',
   history: 'Show who changed what and when',
   undo: 'Revert a write',
   diff: 'Compare the data with an earlier version, a cluster or a file',

@@ -1,6 +1,7 @@
 import { findCommand, getCommand, listCommand } from './data-read.ts';
 import { deleteCommand, putCommand } from './data-write.ts';
 import { editCommand } from './edit.ts';
+import { leaseCommand } from './lease.ts';
 import { lockCommand } from './lock.ts';
 import { watchCommand } from './watch.ts';
 
@@ -13,4 +14,5 @@ export const DATA_COMMANDS = {
   find: findCommand,
   watch: watchCommand,
   lock: lockCommand,
+  lease: leaseCommand,
 };
