@@ -27,7 +27,7 @@ const GROUPS = {
   workers: {
     'log-worker': atRoot('packages/cluster-api/src/process/log-worker.ts'),
     'config-reader': atRoot('packages/cluster-api/src/daemon/reload/config-reader.ts'),
-    'lock-watchdog': atRoot('integrations/metadctl/src/data/lock-watchdog.ts'),
+    watchdog: atRoot('integrations/metadctl/src/processes/watchdog.ts'),
     'checkpoint-worker': atRoot('packages/kv-store/src/state/checkpoint-worker.ts'),
     'apply-worker': atRoot('packages/kv-store/src/state/apply-worker.ts'),
     'hash-worker': atRoot('packages/kv-store/src/compare/hash-worker.ts'),

@@ -12,11 +12,17 @@ const EXAMPLES = ['confd', 'helm', 'monitoring', 'opentofu', 'proxies', 'ssh-key
   (name) => `examples/${name}`,
 );
 
-/** Starts a program. It follows links, so that one in /usr/bin works. */
-const launcher = (name) => `#!/bin/sh
-lib=$(dirname "$(readlink -f "$0")")/../lib
-export LD_LIBRARY_PATH="\${LD_LIBRARY_PATH:+$LD_LIBRARY_PATH:}$lib"
-exec "$lib/node" "$lib/metad/bin/${name}.js" "$@"
+/** Node.js resets the ignored signals when it starts, but `nohup metadctl` must know them. */
+const SAVE_SIGNALS = 'export METADCTL_IGNORED_SIGNALS="$(grep -s SigIgn /proc/self/status)"\n';
+
+/**
+ * Starts a program. It follows links, so that one in /usr/bin works. Its variable has a prefix, because it would replace
+ * a variable of the same name in the environment of the command of `metadctl lock`.
+ */
+export const launcher = (name) => `#!/bin/sh
+metad_lib=$(dirname "$(readlink -f "$0")")/../lib
+export LD_LIBRARY_PATH="\${LD_LIBRARY_PATH:+$LD_LIBRARY_PATH:}$metad_lib"
+${name === 'metadctl' ? SAVE_SIGNALS : ''}exec "$metad_lib/node" "$metad_lib/metad/bin/${name}.js" "$@"
 `;
 
 /** Makes a directory that runs wherever it is, with its own Node.js. Returns it with its components. */

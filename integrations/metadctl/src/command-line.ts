@@ -2,7 +2,7 @@ import { reasonOf, withoutSecrets } from '@metad/cluster-api/internal';
 import { FileError } from '@metad/cluster-api/internal/file-error';
 import { StoreError } from '@metad/kv-store';
 import { type Command, CommanderError } from 'commander';
-import { CommandError, EXIT } from './framework/command-error.ts';
+import { CommandError, EXIT, SilentExit } from './framework/command-error.ts';
 import type { ProgramOptions } from './framework/manage-command.ts';
 import { asDeclared } from './framework/option-spelling.ts';
 import { withoutControls } from './framework/output.ts';
@@ -58,6 +58,7 @@ function findCommand(
 function report(error: unknown, isInterrupted: boolean): number {
   // Commander has already printed this error.
   if (error instanceof CommanderError) return error.exitCode === 0 ? EXIT.done : EXIT.usage;
+  if (error instanceof SilentExit) return error.exitCode;
   if (isInterrupted) process.stderr.write('metadctl: interrupted\n');
   else if (error instanceof CommandError || error instanceof FileError || error instanceof StoreError) {
     process.stderr.write(`metadctl: ${withoutControls(withoutSecrets(reasonOf(error)))}\n`);

@@ -1,9 +1,11 @@
 import { exitNow, reasonOf } from '@metad/cluster-api/internal';
 import { runCommandLine } from './command-line.ts';
 import { EXIT } from './framework/command-error.ts';
+import { isIgnored, noteInheritedDescriptors } from './processes/inheritance.ts';
 
 /** The process of `metadctl`: its output, its signals and its exit code. */
 async function main(args: readonly string[]): Promise<void> {
+  noteInheritedDescriptors();
   let isOutputClosed = false;
   process.stdout.on('error', (error) => {
     isOutputClosed = true;
@@ -25,11 +27,14 @@ function onOutputError(error: NodeJS.ErrnoException): void {
 
 /**
  * Returns an AbortSignal for SIGINT, SIGTERM and SIGHUP. After this call, the first signal of each kind does not end
- * the process: it aborts the command, which can clean up.
+ * the process: it aborts the command, which can clean up. A signal that the caller ignores has no effect.
  */
 function abortOnSignal(): AbortSignal {
   const interrupt = new AbortController();
-  for (const name of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) process.once(name, () => interrupt.abort());
+  for (const name of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) {
+    if (isIgnored(name)) process.on(name, () => undefined);
+    else process.once(name, () => interrupt.abort());
+  }
   return interrupt.signal;
 }
 

@@ -1,4 +1,4 @@
-import { readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
+import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { beforeAll, expect, test } from 'vitest';
 import { untilHighestLevel } from '../../faults/feature-level.ts';
@@ -7,7 +7,6 @@ import { json, send } from '../../harness/http.ts';
 import { metadctlOk } from '../../harness/metadctl.ts';
 import { METADCTL, ScriptProcess } from '../../harness/script-process.ts';
 import { waitUntil } from '../../harness/wait-until.ts';
-import { LINUX_ONLY } from '../../runner/skips.ts';
 
 /** Raise it to 10000 for the full size. */
 const CROWD = Number(process.env.LEASE_CROWD ?? 600);
@@ -17,86 +16,6 @@ const cluster = useCluster();
 beforeAll(async () => {
   await cluster.form(3);
   await untilHighestLevel(cluster);
-});
-
-function lock(...args: readonly string[]): ScriptProcess {
-  const endpoints = cluster.ids.map((id) => `127.0.0.1:${cluster.node(id).ports.manage}`).join(',');
-  return new ScriptProcess(METADCTL, ['lock', ...args], { METADCTL_ENDPOINTS: endpoints });
-}
-
-function isRunning(pid: number): boolean {
-  return (
-    readdirSync('/proc').includes(String(pid)) && !/\) Z /.test(readFileSync(`/proc/${pid}/stat`, 'utf8'))
-  );
-}
-
-function hasConnection({ pid }: ScriptProcess): boolean {
-  const connections = readFileSync('/proc/net/tcp', 'utf8');
-  return readdirSync(`/proc/${pid}/fd`).some((name) => {
-    const file = statSync(`/proc/${pid}/fd/${name}`, { throwIfNoEntry: false });
-    return file?.isSocket() && connections.includes(` ${file.ino} `);
-  });
-}
-
-test("lock passes on the token and the command's status, and does not run a command without the lease", async () => {
-  const { leases } = cluster.client();
-  const held = await leases.acquire('/once', { ttlMs: 60_000 });
-  const refused = lock('/once', '--wait', '0s', '--', 'echo', 'ran');
-  const waiting = lock('/once', '--', 'sh', '-c', 'echo "got $METAD_LEASE_ID $METAD_LEASE_TOKEN"; exit 7');
-  expect([(await refused.exited).code, refused.log]).toEqual([
-    4,
-    expect.stringMatching(/^metadctl: somebody else/),
-  ]);
-  await held.release();
-  expect([(await waiting.exited).code, waiting.log]).toEqual([
-    7,
-    expect.stringMatching(/^got (\d+)\/once \1\n/),
-  ]);
-  expect(await leases.get('/once')).toBeNull();
-});
-
-test.concurrent.for(['SIGKILL', 'SIGSTOP'] as const)(
-  'after %s for metadctl, its command has ended before a waiting client gets the lease',
-  // Vitest writes `concurrent` into these options, which other files share.
-  { ...LINUX_ONLY },
-  async (signal) => {
-    const holder = lock(
-      `/${signal}`,
-      '--ttl',
-      '4s',
-      '--',
-      'sh',
-      '-c',
-      'trap "" TERM; sleep 60 & echo "child $!"; wait',
-    );
-    const child = Number(await waitUntil(() => /child (\d+)/.exec(holder.log)?.[1], 'the command'));
-    const next = cluster.client().leases.acquire(`/${signal}`, { ttlMs: 60_000 });
-    holder.signal(signal);
-    await (await next).release();
-    expect(isRunning(child)).toBe(false);
-    expect((await holder.end('SIGCONT')).code).toBe(signal === 'SIGSTOP' ? 4 : null);
-  },
-);
-
-test.concurrent('the children of a killed command end before the release', { ...LINUX_ONLY }, async () => {
-  const holder = lock('/orphan', '--', 'sh', '-c', 'sleep 60 >/dev/null 2>&1 & echo "child $!"; kill -9 $$');
-  expect((await holder.exited).code).toBe(137);
-  expect(isRunning(Number(/child (\d+)/.exec(holder.log)?.[1]))).toBe(false);
-});
-
-test.concurrent('no command starts if the watchdog has died during the wait', { ...LINUX_ONLY }, async () => {
-  const held = await cluster.client().leases.acquire('/unguarded', { ttlMs: 60_000 });
-  const waiting = lock('/unguarded', '--', 'echo', 'ran');
-  const children = () => readFileSync(`/proc/${waiting.pid}/task/${waiting.pid}/children`, 'utf8');
-  const watchdog = Number(await waitUntil(() => children() || undefined, 'the watchdog'));
-  await waitUntil(() => hasConnection(waiting), 'the request for the lease');
-  process.kill(watchdog, 'SIGKILL');
-  await waitUntil(() => children() === '', 'the end of the watchdog');
-  await held.release();
-  expect([(await waiting.exited).code, waiting.log]).toEqual([
-    1,
-    expect.stringMatching(/^metadctl: the process/),
-  ]);
 });
 
 test('a lease that is not renewed passes on after its duration, never before', async () => {

@@ -111,10 +111,12 @@ test.for([
   ['after a while', false],
   ['at a second signal', true],
 ] as const)('watch kills a program that ignores the signal %s', LINUX_ONLY, async ([, isRepeated]) => {
-  const { watching, running, ended } = await watchWith(`trap '' TERM; sleep 120 & echo "pids: $$ $!."; wait`);
+  const { watching, running, ended } = await watchWith(
+    `trap '' TERM; sleep 120 & trap 'echo got TERM' TERM; echo "pids: $$ $!."; wait; wait`,
+  );
   watching.signal('SIGTERM');
   if (isRepeated) {
-    await waitUntil(() => watching.log.includes('waiting for sh'), 'the notice', 20_000);
+    await waitUntil(() => watching.log.includes('got TERM'), 'the first signal', 20_000);
     watching.signal('SIGTERM');
   }
   expect(await ended()).toMatchObject({ code: 0 });

@@ -1,34 +1,46 @@
-import { type ChildProcess, fork } from 'node:child_process';
-import { once } from 'node:events';
 import { constants } from 'node:os';
-import { extname } from 'node:path';
 import { reasonOf } from '@metad/cluster-api/internal';
 import type { HeldLease } from '@metad/metad-api/client';
 import { readSeconds } from '@metad/metad-api/internal';
 import { type Command, InvalidArgumentError, Option } from 'commander';
 import { parseWrittenPath } from '../framework/argument-parsers.ts';
-import { CommandError, conflict, rethrowConflict } from '../framework/command-error.ts';
+import { conflict, rethrowConflict, SilentExit } from '../framework/command-error.ts';
 import { type ManageSession, manageCommand } from '../framework/manage-command.ts';
-import type { KillOrder } from './lock-watchdog.ts';
-import { runProgram } from './run-program.ts';
+import { adoptOrphans } from '../processes/libc.ts';
+import { ENDING_SIGNALS, onSignals, Supervisor } from '../processes/supervisor.ts';
+import { SuspensionLog } from './suspension-log.ts';
 
 const NOTES = `
-COMMAND gets METAD_LEASE_TOKEN, a number that is higher for each acquisition, and
-METAD_LEASE_ID for the header X-Metad-If-Lease. metadctl exits with the status of
-COMMAND, or with 4 if the lease was not free in time or was lost.
+As under flock, COMMAND gets your terminal, descriptors and environment, and
+metadctl exits with its status, or with 69 if it cannot be started. The exit code
+is 4 if the lease was not free in time or was lost.
 
-If the lease cannot be renewed, COMMAND and its children get SIGTERM after 90% of
-the duration, and SIGKILL after 95%. SIGKILL is also sent if metadctl itself is
-killed or frozen. If metadctl is interrupted, it passes the signal on, and keeps
-the lease until COMMAND has exited. A second signal kills COMMAND.
+COMMAND also gets METAD_LEASE_TOKEN, a number that is higher for each
+acquisition, and METAD_LEASE_ID. With that variable, metadctl writes only while
+the lease is held, and put --lease attaches values to the lease.
+
+Differences from flock:
+- HUP, INT, QUIT, TERM, USR1, USR2 and ALRM are passed on to COMMAND, and
+  metadctl waits for COMMAND to exit. Other fatal signals kill COMMAND.
+- If COMMAND fails or is interrupted, the processes that it started get SIGTERM,
+  and the lease is held until they exit. After a success, they keep running
+  without the lease.
+- If the lease is not renewed, all these processes get SIGTERM, and SIGKILL 5% of
+  the duration later, before the lease expires. Ctrl-Z also stops the renewals.
+- The soft limit of open files is raised to the hard limit, and variables whose
+  names are not valid in a shell may be dropped.
+- If node starts metadctl directly, as in the npm package, ignored signals are
+  reset. Put nohup before COMMAND then.
 
 Example: metadctl lock /locks/backup --wait 0s -- ./backup.sh`;
 
+const SIGNALS = [...ENDING_SIGNALS, 'SIGHUP', 'SIGUSR1', 'SIGUSR2', 'SIGALRM'] as const;
+/** flock's exit code for a command that cannot be started. */
+const EX_UNAVAILABLE = 69;
 /** The part of the lease's duration that is left when the command is killed. */
 const KILL_PART = 0.05;
 const REPORT_INTERVAL_MS = 50;
 const RELEASE_TIMEOUT_MS = 5000;
-const UNGUARDED = 'the process that would stop the command in time has exited';
 
 interface LockFlags {
   readonly ttl: number;
@@ -55,21 +67,11 @@ export function lockCommand(): Command {
     )
     .option('--holder <name>', 'Name that readers of the lease see (default: the author of your writes)')
     .addHelpText('after', NOTES)
-    .sessionAction(async (session, name: string, program: readonly string[], flags: LockFlags) => {
-      const { client, signal, warn } = session;
-      const watchdog = await startWatchdog();
-      try {
-        const lease = await client.leases
-          .acquire(name, { ttlMs: flags.ttl, waitMs: flags.wait, holder: flags.holder, signal })
-          .catch(rethrowConflict);
-        await runHolding(lease, program, watchdog, session).finally(() =>
-          lease.release({ timeoutMs: Math.min(flags.ttl, RELEASE_TIMEOUT_MS) }).catch((error: unknown) => {
-            warn(`cannot release the lease, so it stays held until it expires: ${reasonOf(error)}`);
-          }),
-        );
-      } finally {
-        watchdog.kill('SIGKILL');
-      }
+    .sessionAction(async (session, name: string, command: readonly string[], flags: LockFlags) => {
+      const end = await new LockRun(session).run(name, command, flags);
+      // A shell stops its script after Ctrl-C only if its child has died from the signal. SIGQUIT would dump the token.
+      if (typeof end === 'string' && end !== 'SIGQUIT') process.kill(process.pid, end);
+      throw new SilentExit(typeof end === 'string' ? 128 + constants.signals[end] : end);
     });
 }
 
@@ -79,51 +81,80 @@ function parseTime(text: string): number {
   throw new InvalidArgumentError('Expected a duration, such as 30s or 5m.');
 }
 
-/** The watchdog has its own session, so that the signals of a terminal do not reach it. */
-async function startWatchdog(): Promise<ChildProcess> {
-  const file = new URL(`lock-watchdog${extname(import.meta.url)}`, import.meta.url);
-  const watchdog = fork(file, {
-    execArgv: [],
-    detached: true,
-    stdio: ['ignore', 'ignore', 'inherit', 'ipc'],
-  });
-  const [first] = await Promise.race([once(watchdog, 'message'), once(watchdog, 'exit')]);
-  if (first !== 'ready') throw new CommandError(UNGUARDED);
-  return watchdog;
-}
+class LockRun {
+  readonly #session: ManageSession;
+  readonly #supervisor: Supervisor;
+  readonly #suspensions = new SuspensionLog();
+  readonly #waiting = new AbortController();
+  /** Set when the command starts. */
+  #lease: HeldLease | undefined;
+  /** The signal from which metadctl dies after the release. */
+  #fatalSignal: NodeJS.Signals | undefined;
 
-async function runHolding(
-  lease: HeldLease,
-  [program = '', ...args]: readonly string[],
-  watchdog: ChildProcess,
-  { signal, warn }: ManageSession,
-): Promise<void> {
-  signal.throwIfAborted();
-  if (!watchdog.connected) throw new CommandError(UNGUARDED);
-  const unguarded = new AbortController();
-  watchdog.once('disconnect', () => unguarded.abort(new Error(UNGUARDED)));
-  const stop = AbortSignal.any([lease.signal, unguarded.signal]);
-  let reports: NodeJS.Timeout | undefined;
-  const killInMs = () => lease.deadline - performance.now() - lease.ttl * 1000 * KILL_PART;
-  const onStart = (mark: string, pid: number) => {
-    const report = () => {
-      // The cluster has reported the loss, so somebody else may already hold the lease.
-      const isTaken = lease.signal.reason?.kind === 'preconditionFailed';
-      const killAt = isTaken ? 0 : Number(process.hrtime.bigint()) / 1e6 + killInMs();
-      watchdog.send({ mark, pid, killAt } satisfies KillOrder, () => undefined);
-    };
-    reports = setInterval(report, REPORT_INTERVAL_MS);
-    report();
-  };
-  const env = { METAD_LEASE_ID: lease.id, METAD_LEASE_TOKEN: String(lease.token) };
-  const end = await runProgram({ program, args, env, warn, stop, onStart })
-    .catch((error: unknown) => {
-      throw new CommandError(`cannot run ${program}: ${reasonOf(error)}`);
-    })
-    .finally(() => clearInterval(reports));
-  if (stop.aborted || killInMs() <= 0)
-    throw conflict(`stopped ${program}: ${reasonOf(stop.reason ?? 'the lease was not renewed in time')}`);
-  if (end === null) throw new CommandError(`stopped ${program}, because metadctl got a signal`);
-  const status = typeof end === 'number' ? end : 128 + constants.signals[end];
-  if (status !== 0) throw new CommandError(`${program} failed with exit status ${end}`, status);
+  constructor(session: ManageSession) {
+    this.#session = session;
+    this.#supervisor = new Supervisor({
+      signals: SIGNALS,
+      notStartedCode: EX_UNAVAILABLE,
+      warn: session.warn,
+    });
+  }
+
+  /** Resolves to the exit status of the command, or to the signal that has interrupted metadctl. */
+  async run(name: string, command: readonly string[], flags: LockFlags): Promise<number | NodeJS.Signals> {
+    using supervisor = this.#supervisor;
+    adoptOrphans();
+    // The usual handlers would abort the session, which must still renew and release the lease.
+    for (const signal of SIGNALS) process.removeAllListeners(signal);
+    using _listener = onSignals(SIGNALS, (signal) => this.#onSignal(signal));
+    using reports = setInterval(() => this.#reportDeadline(), REPORT_INTERVAL_MS);
+    await supervisor.ready;
+    const { signal } = this.#waiting;
+    const lease = await this.#session.client.leases
+      .acquire(name, { ttlMs: flags.ttl, waitMs: flags.wait, holder: flags.holder, signal })
+      .catch((error: unknown) => this.#fatalSignal ?? rethrowConflict(error));
+    if (typeof lease === 'string') return lease;
+    try {
+      const status = signal.aborted ? 0 : await this.#runHolding(lease, command);
+      return this.#fatalSignal ?? status;
+    } finally {
+      clearInterval(reports);
+      await lease.release({ timeoutMs: Math.min(flags.ttl, RELEASE_TIMEOUT_MS) }).catch((error: unknown) => {
+        this.#session.warn(`cannot release the lease, so it stays held until it expires: ${reasonOf(error)}`);
+      });
+    }
+  }
+
+  async #runHolding(lease: HeldLease, command: readonly string[]): Promise<number> {
+    const supervisor = this.#supervisor;
+    this.#lease = lease;
+    this.#reportDeadline();
+    const env = { METAD_LEASE_ID: lease.id, METAD_LEASE_TOKEN: String(lease.token) };
+    const { status } = await supervisor.run(command, env);
+    const isLost = () => lease.signal.aborted || this.#killInMs(lease) <= 0;
+    if (status !== 0 || this.#fatalSignal !== undefined || isLost()) await supervisor.terminate();
+    if (!isLost()) return status;
+    throw conflict(
+      `stopped ${command[0]}: ${reasonOf(lease.signal.reason ?? 'the lease was not renewed in time')}`,
+    );
+  }
+
+  #onSignal(signal: NodeJS.Signals): void {
+    if (this.#lease === undefined || ENDING_SIGNALS.includes(signal)) this.#fatalSignal ??= signal;
+    if (this.#lease === undefined) this.#waiting.abort();
+    else this.#supervisor.passOn(signal);
+  }
+
+  #reportDeadline(): void {
+    this.#suspensions.check();
+    if (this.#lease === undefined) return;
+    this.#supervisor.killIn(this.#killInMs(this.#lease));
+    if (this.#lease.signal.aborted) void this.#supervisor.terminate();
+  }
+
+  #killInMs(lease: HeldLease): number {
+    // The cluster has reported the loss, so somebody else may already hold the lease.
+    if (lease.signal.reason?.kind === 'preconditionFailed') return 0;
+    return this.#suspensions.remainingMs(lease) - lease.ttl * 1000 * KILL_PART;
+  }
 }

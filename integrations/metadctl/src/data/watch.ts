@@ -1,14 +1,13 @@
-import { reasonOf } from '@metad/cluster-api/internal';
 import { canonicalPath } from '@metad/kv-store/internal';
 import type { MetadataState, MetadataValue, WatchFailure } from '@metad/metad-api/client';
 import type { Command } from 'commander';
 import { asParsed } from '../../../operator-shared/src/files/tree.ts';
 import { differencesOf, valuesAt } from '../../../operator-shared/src/values.ts';
-import { CommandError } from '../framework/command-error.ts';
+import { EXIT } from '../framework/command-error.ts';
 import { formatDifferences } from '../framework/format-differences.ts';
 import { type ManageSession, manageCommand } from '../framework/manage-command.ts';
 import { formatContent, formatDocument, type OutputForm } from '../framework/output.ts';
-import { runProgram } from './run-program.ts';
+import { onSignals, Supervisor } from '../processes/supervisor.ts';
 
 const NOTES = `
 Without COMMAND, the changes are printed. Otherwise COMMAND runs at the start and
@@ -16,10 +15,14 @@ after each change. It gets the new content on standard input: a value as it is, 
 branch as JSON. METAD_PATH, METAD_VERSION and METAD_FOUND (true or false) describe
 it. Changes while COMMAND runs lead to one more run.
 
-SIGINT, SIGTERM and SIGHUP end the watch, and are passed on to COMMAND and its
-children. Any that still run are killed after 5 seconds, or at a second signal.
+SIGINT, SIGTERM and SIGHUP end the watch, and reach COMMAND once. When COMMAND
+has exited, the processes that it started get SIGTERM. Any that still run are
+killed 5 seconds after the signal, or at a second signal.
 
 Example: metadctl watch /roles/web -- ./reload.sh --quiet`;
+
+const SIGNALS = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
+const GRACE_MS = 5000;
 
 export function watchCommand(): Command {
   return manageCommand('watch', 'Watch a path, and print each change or run a command after each change.')
@@ -66,21 +69,25 @@ function printer(path: string, { output, print }: ManageSession): Handler {
   };
 }
 
-function runner(
-  path: string,
-  [program = '', ...args]: readonly string[],
-  { output, signal, warn }: ManageSession,
-): Handler {
+function runner(path: string, command: readonly string[], { output, signal, warn }: ManageSession): Handler {
   return async (state) => {
     const env = { METAD_PATH: path, METAD_VERSION: String(state.version), METAD_FOUND: String(state.found) };
     const input = state.found ? inputOf(state.value, output) : '';
+    using supervisor = new Supervisor({ signals: SIGNALS, notStartedCode: EXIT.failed, input, warn });
+    await supervisor.ready;
     if (signal.aborted) return;
-    const end = await runProgram({ program, args, env, input, warn }).catch((error: unknown) => {
-      throw new CommandError(`cannot run ${program}: ${reasonOf(error)}`);
+    let received = 0;
+    using _listener = onSignals(SIGNALS, (name) => {
+      if (!supervisor.passOn(name)) return;
+      received += 1;
+      supervisor.killIn(received === 1 ? GRACE_MS : 0);
     });
-    if (end !== 0 && end !== null)
+    const { status, isSignaled } = await supervisor.run(command, env);
+    if (isSignaled && received === 0) supervisor.killIn(GRACE_MS);
+    if (isSignaled || received > 0) await supervisor.terminate();
+    if (status !== 0 && received === 0)
       process.stderr.write(
-        `metadctl: ${program} failed with exit status ${end} while handling version ${state.version}\n`,
+        `metadctl: ${command[0]} failed with exit status ${status} while handling version ${state.version}\n`,
       );
   };
 }

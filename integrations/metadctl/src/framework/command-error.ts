@@ -24,6 +24,13 @@ export class CommandError extends Error {
   }
 }
 
+/** Ends metadctl with the exit status of the user's command, which has printed its own errors. */
+export class SilentExit extends CommandError {
+  constructor(exitCode: number) {
+    super('', exitCode);
+  }
+}
+
 /** The arguments are invalid, or do not fit together. */
 export function usageError(message: string): CommandError {
   return new CommandError(message, EXIT.usage);
