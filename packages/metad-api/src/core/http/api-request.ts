@@ -24,6 +24,8 @@ export interface ApiRequest {
   readonly sharesConnection?: boolean;
   /** Returns a header. `name` is in lower case. Repeated headers are joined by commas. */
   header(name: string): string | undefined;
+  /** Returns the name of an `X-Metad-` header that is not among these, in lower case. Gateways' streams don't need it. */
+  metadHeaderBeyond?(known: ReadonlySet<string>): string | undefined;
   /** The unread body. It can be read once. */
   readonly body: BodySource;
   /**

@@ -66,6 +66,17 @@ export class NodeExchange implements ApiRequest, ResponseWriter {
     return headerOf(this.#incoming, name);
   }
 
+  metadHeaderBeyond(known: ReadonlySet<string>): string | undefined {
+    const { rawHeaders } = this.#incoming;
+    for (let i = 0; i < rawHeaders.length; i += 2) {
+      const field = rawHeaders[i];
+      // Most names fail the first test, which avoids `toLowerCase`.
+      const name = field?.[1] === '-' ? field.toLowerCase() : '';
+      if (name.startsWith('x-metad-') && !known.has(name)) return name;
+    }
+    return undefined;
+  }
+
   onGone(listener: () => void): () => void {
     return onSocketClose(this.#incoming.socket, listener);
   }

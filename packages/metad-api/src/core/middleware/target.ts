@@ -36,7 +36,7 @@ export function checkTarget(c: PortContext, target: Checked<Target>, endpoints: 
       ? null
       : findNameProblem(http.target, endpoint.basePath, mayEndInSlash(http.method, path, below))) ??
     checkParameters(c, query, endpoints) ??
-    findIgnoredLease(c, endpoint)
+    findIgnoredHeader(c, endpoint)
   );
 }
 
@@ -49,11 +49,18 @@ function mayEndInSlash(method: string, path: string, below: string): boolean {
   return below === ROOT && path !== '/v1/data' && (path !== '/v1/mapping' || method === 'POST');
 }
 
-/** A change that ignored a lease header would take effect although its sender has lost the lease. */
-function findIgnoredLease(c: PortContext, { declared, basePath, ignoredHeaders }: Endpoint): Problem | null {
-  const sent = ignoredHeaders.find((name) => c.var.http.header(name) !== undefined);
-  if (sent === undefined || declared === undefined) return null;
-  return badRequest(`${declared.method.toUpperCase()} ${basePath} cannot depend on a lease; omit ${sent}`);
+/** A change that ignored a lease header, or a misspelled one, would take effect although its sender has lost the lease. */
+function findIgnoredHeader(c: PortContext, { basePath, ownHeaders }: Endpoint): Problem | null {
+  const { http } = c.var;
+  const sent = ownHeaders === null ? undefined : http.metadHeaderBeyond?.(ownHeaders);
+  if (sent === undefined) return null;
+  const route = `${http.method} ${basePath}`;
+  if (ownHeaders?.has('x-metad-lease'))
+    return badRequest(
+      `${route} has no header ${quote(sent)}; specify a lease with X-Metad-If-Lease or X-Metad-Lease`,
+    );
+  const mistake = sent.includes('lease') ? 'cannot depend on a lease' : 'has no such header';
+  return badRequest(`${route} ${mistake}; omit ${sent}`);
 }
 
 /**

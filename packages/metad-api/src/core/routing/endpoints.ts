@@ -16,7 +16,10 @@ const UNDECLARED: Need = { scopes: ['admin'], path: ROOT };
 const AUDITED: ReadonlySet<Scope> = new Set<Scope>(['backup', 'membership', 'admin']);
 /** In the bodies of these routes, a repeated key could drop a restriction or a condition. */
 const UNIQUE_KEYS = /^\/v1\/(?:batch|credentials|hosts|mapping|networks|profiles|ranges|rule)\b/;
-const LEASE_HEADERS = ['x-metad-if-lease', 'x-metad-lease'];
+/** Clients and proxies may add these headers to requests of routes that don't declare them. */
+const COMMON_HEADERS = ['author', 'if-membership', 'network', 'requestid', 'stale', 'token', 'version'].map(
+  (name) => `x-metad-${name}`,
+);
 const UNKNOWN: Endpoint = { ...endpointOf('unknown', { scopes: [], path: ROOT }), miss: NOT_FOUND };
 const METHODS = ['GET', 'POST', 'PUT', 'PATCH', 'DELETE'];
 
@@ -116,7 +119,8 @@ function endpointOf(basePath: string, need: Need | null, declared?: RouteConfig)
     // A route that accepts every scope, such as `/v1/whoami`, is not audited.
     isAudited: scopes.length < SCOPES.length && scopes.some((scope) => AUDITED.has(scope)),
     needsUniqueKeys: UNIQUE_KEYS.test(basePath),
-    ignoredHeaders: isWrite ? LEASE_HEADERS.filter((name) => !headers.includes(name)) : [],
+    // Only nodes request /join, with the headers of their protocol.
+    ownHeaders: isWrite && basePath !== '/join' ? new Set([...COMMON_HEADERS, ...headers]) : null,
   };
 }
 

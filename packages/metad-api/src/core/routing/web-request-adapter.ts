@@ -40,6 +40,8 @@ export function apiRequestOf(
       return accountOf(this);
     },
     header: (name) => headers.get(name) ?? undefined,
+    metadHeaderBeyond: (known) =>
+      request.headers.keys().find((name) => name.startsWith('x-metad-') && !known.has(name)),
     // "Gone" means that the client has disconnected, which a Web Request reports by aborting its signal.
     onGone(listener) {
       if (signal.aborted) listener();

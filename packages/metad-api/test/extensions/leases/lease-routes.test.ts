@@ -258,6 +258,10 @@ test('bad input is refused before it is proposed', async () => {
   for (const name of ['a%20b', 'x'.repeat(256)])
     expect(await port.refusal(`POST /v1/leases/${name}`, { ttl: 1 })).toContain('the name of a lease');
   await port.refusal('PUT /v1/leases/l');
+  for (const header of ['X-Metad-Lease-Id', 'x-metad-fence'])
+    expect(await port.refusal('PUT /v1/data/a', '1', { [header]: id })).toContain('X-Metad-If-Lease');
+  await port.must('PUT /v1/data/a', '1', { 'x-metad-version': '1', 'x-other': '1' });
+  await port.must('GET /v1/data/a', undefined, { 'x-metad-lease-id': id });
   for (const value of ['', '1', '/l', '1/l/', `${'9'.repeat(20)}/l`])
     await port.refusal('PUT /v1/data/a', '1', { 'x-metad-if-lease': value });
   await port.refusal('PUT /v1/data/a', '1', { 'x-metad-if-lease': '2/l', 'x-metad-lease': id });
