@@ -163,6 +163,60 @@ function run(line: string, leaseId?: string) {
   return metadctlWith({ ...endpoints(), METAD_LEASE_ID: leaseId }, ...line.split(' '));
 }
 
+test('a script under lock attaches values to the lease, even unchanged ones', LINUX_ONLY, async () => {
+  const { data } = cluster.client();
+  await data.merge('/attached/same', '1');
+  const puts = ['--lease /attached/same 1', '--lease /attached/new 2', '/attached/kept 3'];
+  const script = `${puts.map((args) => `"$@" put ${args} >/dev/null`).join('; ')}; "$@" lease list /attaching`;
+  const holder = lock('/attaching', '--', 'sh', '-c', script, 'sh', process.execPath, METADCTL);
+  expect([(await holder.exited).code, holder.log]).toEqual([
+    0,
+    expect.stringContaining('/attached/new, /attached/same\n'),
+  ]);
+  expect(Object(await data.get('/attached')).value).toEqual({ kept: '3' });
+  expect(await run('put --lease /attached/new 2')).toEqual({
+    code: 2,
+    output: expect.stringContaining('only inside'),
+  });
+  expect(await run('put /a 1', 'nonsense')).toEqual({
+    code: 2,
+    output: expect.stringContaining('METAD_LEASE_ID'),
+  });
+});
+
+test('inside a lock, each kind of write fails once the lease has passed on', async () => {
+  const client = cluster.client();
+  const { version } = await client.data.merge('/fenced', { undone: '1' });
+  await client.data.merge('/fenced/deleted', '1');
+  await client.leases.acquire('/fenced/other', { ttlMs: 600_000 });
+  const file = join(cluster.scratch('fenced'), 'state.yaml');
+  writeFileSync(file, 'data: { fenced: { applied: "1" } }');
+  const lines = [
+    'put /fenced/put 1',
+    'delete /fenced/deleted',
+    `undo ${version} --yes`,
+    `apply ${file} --yes`,
+    'host add fenced 10.7.0.1',
+    'range replace 10.8.0.0/24 --forbid /',
+    'member invite',
+    'lease release /fenced/other --yes',
+  ];
+  const lost = await client.leases.acquire('/fence', { ttlMs: 600_000 });
+  await lost.release();
+  const held = await client.leases.acquire('/fence', { ttlMs: 600_000 });
+  for (const line of lines) {
+    const refusal = expect.stringContaining('the lease /fence of the enclosing metadctl lock has ended');
+    expect(await run(line, lost.id), line).toEqual({ code: 4, output: refusal });
+  }
+  expect([(await client.data.get('/fenced')).version, await client.cluster.invitations()]).toEqual([
+    held.token,
+    [],
+  ]);
+  expect(await run('get /fenced/undone -o value', lost.id)).toEqual({ code: 0, output: '1\n' });
+  for (const line of lines) expect(await run(line, held.id), line).toMatchObject({ code: 0 });
+  expect((await run('put /fenced/put 2', '')).code).toBe(0);
+});
+
 test('lease list shows who holds and who waits, and lease release passes the lease on', async () => {
   const { leases, data } = cluster.client();
   expect(await run('lease list /shown')).toEqual({

@@ -5,6 +5,7 @@ import { asParsed, type Parsed } from '../../../operator-shared/src/files/tree.t
 import { parseMergedPath, parseWrittenPath } from '../framework/argument-parsers.ts';
 import { nothingAt, usageError } from '../framework/command-error.ts';
 import { type FormatFlags, formatOptions, readDocument } from '../framework/document-file.ts';
+import { enclosingLeaseId } from '../framework/fence.ts';
 import { type ManageCommand, type ManageSession, withClient } from '../framework/manage-command.ts';
 import { type PlannedWrite, type WriteFlags, write, writeCommand } from '../framework/write.ts';
 import { merge, planBlindWrite, planChanges } from './data-changes.ts';
@@ -17,6 +18,7 @@ interface DataFlags extends WriteFlags {
 interface PutFlags extends DataFlags, FormatFlags {
   readonly file?: string;
   readonly replace?: true;
+  readonly lease?: true;
 }
 
 const PUT_NOTES = `
@@ -45,14 +47,21 @@ export function putCommand(): Command {
       '--replace',
       'Replace the data at the path instead of merging: delete existing values that are not in the new data',
     )
+    .option(
+      '--lease',
+      'Attach the values to the lease of the enclosing metadctl lock, so that they are deleted when it ends',
+    )
     .addHelpText('after', PUT_NOTES);
   for (const option of formatOptions()) put.addOption(option);
   return put.action(async (path: string, value: string | undefined, flags: PutFlags, command: Command) => {
     const fault = flags.replace ? findNameFault(path) : null;
     if (fault !== null) throw usageError(`the path to replace ${fault}`);
     const document = documentOf(value, flags);
+    const leaseId = flags.lease && enclosingLeaseId();
+    if (flags.lease && leaseId === undefined)
+      throw usageError('--lease works only inside metadctl lock, which sets METAD_LEASE_ID');
     await withClient(command, async (session) =>
-      write(await planPut(canonicalPath(path), document, flags, session), flags, session),
+      write({ ...(await planPut(canonicalPath(path), document, flags, session)), leaseId }, flags, session),
     );
   });
 }
@@ -60,7 +69,7 @@ export function putCommand(): Command {
 async function planPut(
   path: string,
   document: Parsed,
-  { where, replace }: PutFlags,
+  { where, replace, lease }: PutFlags,
   { client, signal }: ManageSession,
 ): Promise<PlannedWrite> {
   // A credential may be allowed to write but not to read. A plain merge still works then: it needs no old values.
@@ -73,8 +82,9 @@ async function planPut(
   const { content, matches, hasWildcard } = found;
   const changes = [...matches].map(([match, before]) => {
     const leaves = new Leaves().add(match, document);
-    // Only a write makes the value of a lease permanent.
-    const kept = [...before].filter(([leaf]) => !content.leased.has(leaf) || !leaves.values.has(leaf));
+    // Only a write attaches a value to a lease or makes it permanent, so even an unchanged value is written then.
+    const isRewritten = (leaf: string) => leaves.values.has(leaf) && (lease || content.leased.has(leaf));
+    const kept = [...before].filter(([leaf]) => !isRewritten(leaf));
     return { path: match, before: new Map(kept), after: replace ? leaves.values : merge(before, leaves) };
   });
   const plan = await planChanges(

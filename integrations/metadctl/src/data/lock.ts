@@ -39,6 +39,8 @@ const SIGNALS = [...ENDING_SIGNALS, 'SIGHUP', 'SIGUSR1', 'SIGUSR2', 'SIGALRM'] a
 const EX_UNAVAILABLE = 69;
 /** The part of the lease's duration that is left when the command is killed. */
 const KILL_PART = 0.05;
+/** A lock inside another lock must be able to release its lease after the outer lease has ended. */
+const NOT_FENCED = { isFenced: false };
 const REPORT_INTERVAL_MS = 50;
 const RELEASE_TIMEOUT_MS = 5000;
 
@@ -72,7 +74,7 @@ export function lockCommand(): Command {
       // A shell stops its script after Ctrl-C only if its child has died from the signal. SIGQUIT would dump the token.
       if (typeof end === 'string' && end !== 'SIGQUIT') process.kill(process.pid, end);
       throw new SilentExit(typeof end === 'string' ? 128 + constants.signals[end] : end);
-    });
+    }, NOT_FENCED);
 }
 
 function parseTime(text: string): number {

@@ -13,6 +13,7 @@ import { printable } from '../../../operator-shared/src/text.ts';
 import { CommandError, EXIT, failingAs, rethrowUncertainRefusal, usageError } from './command-error.ts';
 import { ContextFile } from './context-file.ts';
 import { failureAdvice } from './failure-advice.ts';
+import { enclosingLeaseId, fenceOf } from './fence.ts';
 import { formatDocument, forStream, OUTPUT_FORMS, type OutputForm, type TextForms } from './output.ts';
 import {
   type EndpointClient,
@@ -104,8 +105,11 @@ export class Program extends Command {
 
 export class ManageCommand extends Command {
   /** Like `action`, but `act` gets a session before the arguments and flags. */
-  sessionAction<Args extends unknown[]>(act: (session: ManageSession, ...args: Args) => Promise<void>): this {
-    return this.action((...args) => withClient(this, (session) => act(session, ...(args as Args))));
+  sessionAction<Args extends unknown[]>(
+    act: (session: ManageSession, ...args: Args) => Promise<void>,
+    options?: { readonly isFenced: boolean },
+  ): this {
+    return this.action((...args) => withClient(this, (session) => act(session, ...(args as Args)), options));
   }
 }
 
@@ -164,12 +168,13 @@ function option(flags: string, help: string): Option {
 
 /**
  * Runs `act` with a client for the command's options, and closes the client. Throws a CommandError. It first checks the
- * release of the node, unless the command `isOffline` and so must not contact the endpoints.
+ * release of the node, unless the command `isOffline` and so must not contact the endpoints. Inside `metadctl lock`, it
+ * fences the writes.
  */
 export async function withClient<T>(
   command: Command,
   act: (session: ManageSession) => Promise<T>,
-  { isOffline = false } = {},
+  { isOffline = false, isFenced = true } = {},
 ): Promise<T> {
   const { output }: ManageFlags = command.opts();
   const flags = connectionFlagsOf(command);
@@ -181,7 +186,7 @@ export async function withClient<T>(
   };
   try {
     return await withConnection(
-      { ...flags, output },
+      { ...flags, output, leaseId: isFenced ? enclosingLeaseId() : undefined },
       programOptionsOf(command),
       checkAndAct,
       (error, hasSentWrite) => failureAdvice(command, error, hasSentWrite),
@@ -196,7 +201,11 @@ export async function withClient<T>(
 
 /** Like {@link withClient}, for a command that works out the connection by itself. */
 export async function withConnection<T>(
-  { output = 'table', ...flags }: ConnectionFlags & { readonly output?: OutputForm },
+  {
+    output = 'table',
+    leaseId,
+    ...flags
+  }: ConnectionFlags & { readonly output?: OutputForm; readonly leaseId?: string | undefined },
   { print: printText, interruption, isOutputClosed = () => false }: ProgramOptions,
   act: (session: ManageSession) => Promise<T>,
   adviceFor: (error: MetadError, hasSentWrite: boolean) => string[] = () => [],
@@ -225,6 +234,7 @@ export async function withConnection<T>(
   let hasSentWrite = false;
   const guards = {
     ...sameCluster,
+    fence: leaseId === undefined ? undefined : fenceOf(leaseId, open({}), signal),
     async beforeWrite() {
       hasSentWrite = true;
       await sameCluster.beforeWrite?.();

@@ -51,6 +51,8 @@ interface Plan {
 
 export interface PlannedWrite extends Plan {
   readonly batch: Batch<BatchOperation | BatchPatch>;
+  /** The lease to which the written values belong. */
+  readonly leaseId?: string | undefined;
 }
 
 /** A write that a batch can't contain. */
@@ -197,7 +199,9 @@ export async function writeRetrying(
 }
 
 function send(plan: PlannedWrite | SingleWrite, { client, signal }: ManageSession): Promise<WriteResult> {
-  return 'send' in plan ? plan.send() : client.batch(plan.batch, { signal });
+  if ('send' in plan) return plan.send();
+  const { batch, leaseId } = plan;
+  return client.batch(batch, { signal, lease: leaseId === undefined ? undefined : { id: leaseId } });
 }
 
 function countRemoved({ differences }: Plan): number {

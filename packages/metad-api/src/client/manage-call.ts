@@ -59,6 +59,16 @@ export interface ManageConnectionOptions extends ConnectionOptions {
   readonly beforeWriteTo?: CallPlan<unknown>['guard'];
   /** @internal For metadctl: see `CallPlan`. It does not apply to a call with its own `timeoutMs`. */
   readonly onOverload?: CallPlan<unknown>['onOverload'];
+  /** @internal For metadctl: a lease that every write requires. */
+  readonly fence?:
+    | {
+        readonly id: string;
+        /** Rejects if the lease has ended. It runs before a request that the cluster cannot fence. */
+        readonly check: () => Promise<void>;
+        /** Returns the error for a write that the fence has refused. */
+        readonly refusal: () => Error;
+      }
+    | undefined;
 }
 
 export interface ManageReadOptions extends CallOptions {
@@ -155,7 +165,7 @@ export class ManageCalls {
   readonly #timeoutMs: number;
   readonly #attemptTimeoutMs: number;
   readonly #author: string | undefined;
-  readonly #hooks: Pick<ManageConnectionOptions, 'beforeWrite' | 'beforeWriteTo' | 'onOverload'>;
+  readonly #hooks: Pick<ManageConnectionOptions, 'beforeWrite' | 'beforeWriteTo' | 'onOverload' | 'fence'>;
 
   constructor(given: ManageConnectionOptions) {
     const { token, author, headers, ...options } = checkOptions(given, {
@@ -242,7 +252,8 @@ export class ManageCalls {
     classify: (answer: NodeAnswer) => AttemptResult<T>,
   ): Promise<T> {
     const { method, target, body, condition, isVersioned = typeof condition === 'object' } = request;
-    const { ifLease, lease, ...others } = checkOptions(given, { ifLease: LEASE, lease: LEASE });
+    const { fence } = this.#hooks;
+    const { ifLease = fence, lease, ...others } = checkOptions(given, { ifLease: LEASE, lease: LEASE });
     const { author = this.#author, idempotencyKey = randomKey(), ...options } = checkWriteOptions(others);
     const headers = {
       accept: 'application/json',
@@ -263,6 +274,12 @@ export class ManageCalls {
       // a slow node may still apply an earlier attempt. A lost lease stays lost.
       refusesAll: ({ kind, details }) =>
         (isVersioned && kind === 'preconditionFailed') || details?.remedy === 'acquireLease',
+    }).catch(async (error: unknown) => {
+      if (fence === undefined || Object(error).details?.remedy !== 'acquireLease') throw error;
+      if (!target.startsWith('/v1/leases/')) throw fence.refusal();
+      // The lease that has ended may be the one that this request is about.
+      await fence.check();
+      throw error;
     });
     this.#connection.noteVersion(result.version);
     return result;
@@ -299,6 +316,7 @@ export class ManageCalls {
     const { attemptTimeoutMs, ...options } = checkOptions(isWrite ? checkWriteOptions(given) : given, {
       attemptTimeoutMs: AMOUNT,
     });
+    if (isWrite) await this.#hooks.fence?.check();
     const author =
       hasAuthor && this.#author !== undefined ? { 'x-metad-author': headerText(this.#author) } : {};
     const headers = {
