@@ -183,16 +183,71 @@ test('explain says that a boot file is missing because its profile has another t
   );
 });
 
-test('an apply with several writes stores the data of a new host together with its tenant', async () => {
-  const site = await InProcessSite.open();
-  const others = Array.from({ length: 1000 }, (_, i) => [`h-${i}`, { addresses: [] }]);
-  const file = site.fileWith({
-    hosts: { ...Object.fromEntries(others), db: { addresses: [RED], tenant: 'red' } },
-    data: { nodes: { db: { secrets: { password: 'of-red' } } } },
-  });
-  expect(await site.must(`apply ${file} --yes`)).toContain('Done in 2 writes');
-  expect(await site.must('history /nodes/db')).toContain(`Version ${site.version} `);
-  expect(await site.read(RED, '/self/node/secrets/password')).toBe('of-red');
+describe('an apply with several writes never shows new data to another tenant', () => {
+  const others = Object.fromEntries(Array.from({ length: 1000 }, (_, i) => [`key-${i}`, 'x']));
+  const large = Object.fromEntries([...'abcdefgh'].map((key) => [key, 'x'.repeat(300_000)]));
+  const secret = { password: 'of-red' };
+
+  test.for([
+    {
+      name: 'of a new host',
+      hosts: { db: { addresses: [RED], tenant: 'red' } },
+      data: { nodes: { db: secret } },
+    },
+    {
+      name: 'of a new host that needs several writes',
+      hosts: { db: { addresses: [RED], tenant: 'red' } },
+      data: { nodes: { db: { ...secret, ...large } } },
+    },
+    ...['', ' --tenant blue'].map((flag) => ({
+      name: `of a profile that gets another tenant (profile set${flag})`,
+      before: [`profile set db${flag}`],
+      profiles: { db: { tenant: 'red' } },
+      data: { profiles: { db: secret } },
+    })),
+    {
+      name: 'of a host that inherits the new tenant of a profile',
+      before: ['profile set base', `host add db ${RED} --profile base`],
+      profiles: { base: { tenant: 'red' } },
+      data: { nodes: { db: secret } },
+    },
+    {
+      name: 'of a host in a network that passes on',
+      before: ['profile set base', 'network set red --tenant blue --enroll base'],
+      networks: { red: { tenant: 'red' } },
+      hosts: { db: { addresses: [RED] } },
+      data: { nodes: { db: secret } },
+    },
+    {
+      name: 'of a host in a network that inherits its tenant from a new profile',
+      networks: { red: { enroll: ['base'] } },
+      profiles: { base: { tenant: 'red' } },
+      hosts: { db: { addresses: [RED] } },
+      data: { nodes: { db: secret } },
+    },
+  ] as { name: string; before?: string[]; data: object }[])(
+    '$name',
+    async ({ name: _, before = [], data, ...sections }) => {
+      const site = await InProcessSite.open();
+      await site.must(
+        `host add monitor ${BLUE} --tenant blue --allow /nodes --allow /profiles --no-expose`,
+        ...before,
+      );
+      const branch = `/${Object.keys(data)}/db`;
+      const tenants: string[] = [];
+      site.node.replica.subscribe(() =>
+        site.node.replica.state.read((view) => {
+          if (view.value('data', `${branch}/password`))
+            tenants.push(view.registry().tenants().ofBranch(branch));
+        }),
+      );
+      const file = site.fileWith({ ...sections, data: { ...data, ...others } });
+      expect(await site.must(`apply ${file} --take-data --yes`)).toMatch(/Done in \d writes/);
+      expect(new Set(tenants)).toEqual(new Set(['red']));
+      expect(await site.read(BLUE, `${branch}/password`)).toBe(null);
+      expect(await site.must(`apply ${file} --yes`)).toContain('Nothing to change');
+    },
+  );
 });
 
 describe('a grant from before the upgrade', () => {

@@ -3,6 +3,7 @@ import { PROFILES, profilePathOf } from '@metad/kv-store/internal/vm/host-model'
 import type { NetworkSettings } from '@metad/metad-api/client';
 import { enrollmentProfilesOf } from '../../../operator-shared/src/hosts/held-networks.ts';
 import { planProfile } from '../../../operator-shared/src/hosts/profile-changes.ts';
+import type { BatchPlan } from '../../../operator-shared/src/previews.ts';
 import { bootFolderOf, CLOUD_INIT, type DesiredState } from '../desired-state/desired-state.ts';
 import { refusalOf } from '../desired-state/source-locations.ts';
 import { EXIT } from '../framework/command-error.ts';
@@ -52,13 +53,19 @@ export function planProfiles(
       const content = wanted.cloudInit ?? (prunesFiles ? new Map() : null);
       const boot =
         content && planBootFiles(path, { record: null, stored }, { content, keepsOtherFiles: false });
-      // A new profile is written early, before the hosts that get it. An existing one changes in the later phase
-      // `data`, so that its new files don't reach a host that loses the profile in the phase `access`.
-      const step = stepOf(
-        before ? PHASE.data : PHASE.access,
-        planProfile(present, { ...wanted, takeData, boot }),
-      );
-      if (step.differences.length > 0) steps.push({ ...step, subject: `profiles/${name}` });
+      const add = (phase: Step['phase'], plan: BatchPlan) => {
+        if (plan.differences.length > 0) steps.push({ ...stepOf(phase, plan), subject: `profiles/${name}` });
+      };
+      // A new profile or tenant is written early, before the hosts and the data that inherit the tenant. New files wait
+      // for the phase `data`, so that they don't reach a host that loses the profile in the phase `access`. However, the
+      // files of an earlier tenant are replaced at once.
+      const { tenant = before?.tenant } = wanted;
+      if (before === null || (before.tenant && tenant !== before.tenant))
+        add(PHASE.access, planProfile(present, { ...wanted, takeData, boot }));
+      else {
+        add(PHASE.access, planProfile(present, { tenant, takeData }));
+        add(PHASE.data, planProfile(present, { merge: wanted.merge, boot }));
+      }
     } else if (isPruned) {
       desired.expectSafeToPrune(`/profiles/${name}`, `the profile ${name}`);
       const leaving = [...actual.hosts.values()].filter(

@@ -158,7 +158,12 @@ export async function makePlan(
   const batches = partsOf(steps).map((part, i, all) =>
     batchPart(part, sender, conditionAfterPart(all[i - 1] ?? [])),
   );
-  const { early, late } = planNetworks(desired, actual, fullyPrunedNetworks, session);
+  const { early, late } = planNetworks(
+    desired,
+    actual,
+    { prune: fullyPrunedNetworks, hasBatches: batches.length > 0 },
+    session,
+  );
   const last = partsOf(profileSteps.filter(isLast)).map((part) => batchPart(part, session));
   const toReach = planner.addressesToReach.filter((address) => {
     const settings = networks.get(networkNameOf(address));
@@ -239,19 +244,29 @@ function expectUsableSessions({ hosts, networks, locations }: DesiredState): voi
 }
 
 /**
- * Merges the steps of the records and of the data. A new host shares a step with its data, so that it never reads an
- * empty `/self`, and so that other tenants can't read the data before the host gives it a tenant.
+ * Merges the steps of the records and of the data. The data of a new host is not written before the host, which gives it
+ * a tenant. Its first part shares a step with the host, so that the machine never reads an empty `/self`.
  */
 function mergeSteps(recordSteps: readonly Step[], data: Map<string, Step[]>): Step[] {
-  // The anchor of a host's data can be below the host's branch.
-  const byBranch = new Map([...data].map(([anchor, steps]) => [ownedBranchOf(anchor), steps]));
-  const steps = recordSteps.map((step) => {
-    const path = step.createdHost === undefined ? '' : dataPathOf(step.createdHost);
-    const stepsOfHostData = byBranch.get(path);
-    const last = stepsOfHostData?.at(-1)?.phase === PHASE.data ? stepsOfHostData.pop() : undefined;
-    return last === undefined ? step : joinSteps(step, last);
+  const groups = recordSteps.map((step): [Step, ...Step[]] => [step]);
+  const positions = new Map<string | null, number>(
+    recordSteps.flatMap(({ createdHost }, at) => (createdHost ? [[dataPathOf(createdHost), at]] : [])),
+  );
+  const others = [...data].flatMap(([anchor, steps]) => {
+    // An anchor above the branches of hosts, such as /nodes, waits for the last of its hosts.
+    let at = -1;
+    for (const { place } of steps.flatMap((step) => step.differences))
+      at = Math.max(at, positions.get(ownedBranchOf(place)) ?? -1);
+    const group = groups[at];
+    if (group === undefined) return steps;
+    const first = steps.findIndex(({ differences }) => differences.some(({ to }) => to !== null));
+    for (const step of first < 0 ? [] : steps.splice(first)) {
+      if (group[0] === recordSteps[at] && ownedBranchOf(anchor)) group[0] = joinSteps(group[0], step);
+      else group.push({ ...step, phase: PHASE.addition });
+    }
+    return steps;
   });
-  return [...[...data.values()].flat(), ...steps];
+  return [...others, ...groups.flat()];
 }
 
 /** Plans the grant of each range, which is an address prefix. */
@@ -286,14 +301,18 @@ function planRanges(desired: DesiredState, actual: ActualState, prune: ReadonlyS
 /**
  * A batch can't contain the settings of networks, so each network is a write of its own, before or after the batches.
  * Enrollment with further profiles begins after them: those profiles must exist, and a VM must not be enrolled just
- * before the plan gives it a host.
+ * before the plan gives it a host. A new tenant begins before them, because their hosts and data inherit it.
  */
 function planNetworks(
   desired: DesiredState,
   actual: ActualState,
-  prune: ReadonlySet<string>,
+  { prune, hasBatches }: { readonly prune: ReadonlySet<string>; readonly hasBatches: boolean },
   { client, signal }: ManageSession,
 ) {
+  const tenantOfProfile = (name: string) =>
+    desired.profiles.get(name)?.tenant ?? actual.profiles.get(name)?.tenant;
+  const tenantOf = ({ tenant, enroll }: NetworkSettings) =>
+    tenant || enroll?.map(tenantOfProfile).find(Boolean) || '';
   const [early, late]: [Part[], Part[]] = [[], []];
   const partOf = (name: string, from: NetworkSettings | null, to: NetworkSettings | null): Part[] => {
     const differences = networkDifferences(name, from, to);
@@ -322,12 +341,15 @@ function planNetworks(
       after.enroll?.some((one) => !enroll?.includes(one)) ||
       after.enrollChoices?.some((one) => !enrollChoices?.includes(one));
     // The new tenant must not be offered the old tenant's profiles, not even between two writes.
-    const passesOn = Boolean(enroll?.length) && after.tenant !== tenant;
-    const waits = addsProfile || passesOn;
-    const between = waits ? { ...after, enroll, enrollChoices, ...(passesOn && { tenant }) } : after;
+    const passesOn =
+      Boolean(enroll?.length) && (after.tenant !== tenant || tenantOf(after) !== tenantOf(present));
+    const waits = hasBatches && (addsProfile || passesOn);
+    const offered = passesOn ? { enroll: [], enrollChoices: [] } : { enroll, enrollChoices };
+    const inherits = waits && tenantOf({ ...after, ...offered }) !== tenantOf(after);
+    const between = waits ? { ...after, ...offered, ...(inherits && { tenant: tenantOf(after) }) } : after;
     const first = waits && networkDifferences(name, present, between).length === 0 ? before : between;
     early.push(...partOf(name, before, first));
-    late.push(...partOf(name, first, after));
+    late.push(...partOf(name, first, inherits ? { ...after, tenant: '' } : after));
   }
   return { early, late };
 }
