@@ -1,5 +1,6 @@
+import { writeOf } from '@metad/kv-store';
 import { TENANT_DATA_LEVEL, TENANT_RULE_LEVEL } from '@metad/kv-store/internal';
-import { describe, expect, test } from 'vitest';
+import { describe, expect, test, vi } from 'vitest';
 import { InProcessSite } from './site.ts';
 
 const [RED, GREEN, BLUE] = ['10.0.0.5@red', '10.0.0.5@green', '10.0.0.5@blue'];
@@ -34,6 +35,42 @@ test('a wide grant shows the tenants that are exposed to it, and explain says so
   expect(await passwordsAt(site)).toEqual([]);
   await site.must(`undo ${site.version} --yes`);
   expect(await passwordsAt(site)).toEqual(['of-red']);
+});
+
+test('a change of an exposure never restores what a colleague has just withdrawn', async () => {
+  const site = await twoTenants();
+  await site.must(
+    `host add monitor ${BLUE} --tenant blue --allow /nodes --no-expose`,
+    'exposure add monitor /nodes red',
+  );
+  const { replica } = site.node;
+  const propose = replica.propose.bind(replica);
+  vi.spyOn(replica, 'propose').mockImplementationOnce((write) => {
+    replica.applyAll([writeOf([{ type: 'setExposure', name: 'monitor', exposed: [] }])]);
+    return propose(write);
+  });
+  await site.must('exposure add monitor /nodes green');
+  expect(await passwordsAt(site)).toEqual(['of-green']);
+});
+
+test('exposure add refuses unknown tenants and readers', async () => {
+  const site = await twoTenants();
+  await site.must(
+    `host add monitor ${BLUE} --tenant blue --allow /nodes --no-expose`,
+    'network set lan --tenant of-network',
+    'profile set base --tenant of-profile',
+    'host remove db --yes',
+  );
+  const { version } = site;
+  for (const [line, code, text] of [
+    ['monitor /nodes gren', 3, 'no host, profile or network has the tenant "gren"'],
+    ['monitor /nodes ', 2, 'a tenant must not be empty'],
+    ['monitr /nodes green', 3, 'no host is called "monitr"'],
+    ['10.9.9.9 /nodes green', 3, '10.9.9.9 has neither'],
+  ] as const)
+    expect(await site.run(`exposure add ${line}`)).toEqual({ code, output: expect.stringContaining(text) });
+  expect(site.version).toBe(version);
+  await site.must('exposure add monitor /nodes red green of-network of-profile *');
 });
 
 test('--expose covers only the paths that its write adds, and ends with them', async () => {
@@ -272,6 +309,14 @@ describe('a grant from before the upgrade', () => {
     upgrade();
     expect(await site.must(`apply ${folder} --yes`)).toContain('Nothing to change');
     expect(await passwordsAt(site)).toEqual(['of-red']);
+  });
+
+  test('cannot be changed while the upgrade is unfinished, and the leader gets no unknown command', async () => {
+    const { site } = await beforeUpgrade();
+    const preview = vi.spyOn(site.node.replica, 'preview');
+    for (const line of ['exposure add monitor /nodes red', 'host edit monitor --allow /profiles --no-expose'])
+      expect((await site.run(line)).output, line).toContain('finish the upgrade');
+    expect(preview).not.toHaveBeenCalled();
   });
 
   test('is confirmed by a write that the history lists, and that can be undone', async () => {

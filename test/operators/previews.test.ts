@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest';
+import { undoAsShown } from '../../integrations/operator-shared/src/previews.ts';
 import { ManagePort } from '../../packages/metad-api/test/support/manage-port.ts';
 import { InProcessSite, warningsIn } from './site.ts';
 
@@ -93,6 +94,73 @@ test('the preview of an undo starts from the present value, and is refused like 
   await site.must('put /a 3');
   expect(await site.run(undo)).toEqual({ code: 4, output: expect.stringContaining('add --overwrite') });
   expect(await site.must(`${undo} --overwrite`)).toMatch(/~ \/a +3 → 1\n/);
+});
+
+test.for([
+  ['put /a/b 2', 'put /a/b 4', 412],
+  ['put /a/b 2', 'delete /a --yes', 412],
+  ['delete /a --yes', 'put /a/b/c 4', 412],
+  ['host add web 10.0.0.2', 'host edit web --forbid /a', 412],
+  ['host edit db --allow /a', 'host edit db --allow /b', 412],
+  ['put /a/b 2', 'put /a/c 4', 200],
+  ['put /a/b 2', 'token create reader --scope read', 200],
+  ['host add web 10.0.0.2', 'host edit db --forbid /a', 200],
+] as const)('an undo of "%s" that was reviewed before "%s" gets %i', async ([undone, unseen, status]) => {
+  const site = await InProcessSite.open();
+  await site.must('host add db 10.0.0.1', 'put /a/b 1', undone);
+  const { version } = site;
+  await site.must('put /a/b 3');
+  const reviewedAt = site.version;
+  await site.must(unseen);
+  const body = { version, overwrite: true, expose: true, reviewedAt };
+  expect((await site.node.manage('POST', '/v1/undo', body)).status).toBe(status);
+});
+
+test.for([10, 11])('at level %i, the tools overwrite only the changes that they have shown', async (level) => {
+  const site = await InProcessSite.open(level);
+  const { client } = site;
+  await site.must('put /a 1', 'put /a 2');
+  const [{ version }, how] = [site, { overwrite: true }];
+  const shown = await client.dryRun.undo(version, how);
+  await site.must('put /a 3');
+  await expect(undoAsShown(client, version, shown, how)).rejects.toMatchObject({ status: 412 });
+  await undoAsShown(client, version, await client.dryRun.undo(version, how), how);
+  expect(await site.must('get /a')).toBe('1\n');
+  expect(site.node.replica.state.read((view) => view.featureLevel())).toBe(level);
+  expect(site.node.replica.writes.at(-1)?.operations.some((one) => 'reviewedAt' in one)).toBe(level === 11);
+});
+
+test('the history tells an undo from a write of the old value', async () => {
+  const site = await InProcessSite.open();
+  await site.must('put /a on', 'put /a off', 'put /a on');
+  const { version } = site;
+  await site.must(`undo ${version} --yes`);
+  const { changes } = await site.client.history('/a');
+  expect(changes.map(({ undid }) => undid)).toEqual([version, undefined, undefined, undefined]);
+  expect((await site.must('history /a')).match(/\(undid.*/g)).toEqual([`(undid version ${version})`]);
+});
+
+test('the preview of an undo lists the restored values that a restored host gains', async () => {
+  const site = await InProcessSite.open();
+  await site.must(
+    `host add db ${RED} --tenant red --allow /nodes --no-expose`,
+    'put /nodes/db/password secret',
+    'host remove db --data --yes',
+  );
+  const { effects } = await site.client.dryRun.undo(site.version, { reach: true });
+  expect(effects).toMatchObject([{ host: 'db', gains: { count: 1, paths: ['/nodes/db/password'] } }]);
+  const hidden = await site.client.dryRun.batch(
+    {
+      do: [
+        { put: '/v1/hosts/app', value: { addresses: ['10.0.0.1'], tenant: 'blue', rules: [{ path: '/nodes', mode: 1 }] } },
+        { put: '/v1/exposures/app', value: { paths: {} } },
+        { put: '/v1/hosts/web', value: { addresses: [], tenant: 'red' } },
+        { put: '/v1/data/nodes/web/password', value: 'secret' },
+      ],
+    },
+    { reach: true },
+  );
+  expect(hidden.effects?.map(({ host }) => host)).toEqual(['web']);
 });
 
 test('a dry run lists the changes that only the cluster knows', async () => {

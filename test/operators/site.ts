@@ -3,6 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { writeOf } from '@metad/kv-store';
 import { isMacClient, MAX_FEATURE_LEVEL } from '@metad/kv-store/internal';
+import { MetadManageClient } from '@metad/metad-api/client';
 import { expect, onTestFinished } from 'vitest';
 import { listening } from '../../packages/metad-api/test/support/listening.ts';
 import { addGateway } from '../../packages/metad-api/test/support/test-gateway.ts';
@@ -31,6 +32,10 @@ export class InProcessSite {
 
   get version(): number {
     return this.node.replica.version();
+  }
+
+  get client(): MetadManageClient {
+    return new MetadManageClient({ endpoints: [`http://${this.#endpoint}`] });
   }
 
   /** Lets machines with a MAC address in these networks read. */

@@ -1,6 +1,7 @@
 import {
   type CallOptions,
   type ExposedPaths,
+  type Exposure,
   type ManagedExposures,
   MetadError,
 } from '@metad/metad-api/client';
@@ -19,14 +20,23 @@ export function describeExposed(paths: ExposedPaths): string[] {
   );
 }
 
-/** Plans to replace what a host, an address or a range may see of other tenants. */
-export function planExposure(reader: string, before: ExposedPaths, after: ExposedPaths): BatchPlan {
+/**
+ * Plans to replace what a host, an address or a range may see of other tenants. The write fails if the exposure is no
+ * longer as it was at `version`.
+ */
+export function planExposure(
+  reader: string,
+  { present, version }: { readonly present: Exposure | undefined; readonly version: number },
+  after: ExposedPaths,
+): BatchPlan {
+  const before = present?.paths ?? {};
+  const condition = present ? { path: `/${present.reader}`, version } : ({ path: `/${reader}`, absent: true } as const);
   const sorted = (paths: ExposedPaths) =>
     Object.fromEntries(Object.entries(paths).map(([path, tenants]) => [path, [...new Set(tenants)].sort()]));
   const differences: Difference[] = recordDifferences(`exposure ${reader}`, sorted(before), sorted(after));
   return {
     differences,
-    batch: { do: [{ put: targetOf('/v1/exposures', `/${reader}`), value: { paths: after } }] },
+    batch: { if: [{ tree: 'exposure', ...condition }], do: [{ put: targetOf('/v1/exposures', `/${reader}`), value: { paths: after } }] },
   };
 }
 

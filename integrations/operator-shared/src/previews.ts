@@ -6,9 +6,12 @@ import type {
   Change,
   HistoryEntry,
   JsonValue,
+  MetadManageClient,
   RecordChange,
   WritePreview,
+  WriteResult,
 } from '@metad/metad-api/client';
+import { MetadError } from '@metad/metad-api/client';
 import { type Difference, differencesIn, recordDifferences, reversed } from './differences.ts';
 
 // metadctl and the console plan a write themselves, then request a preview from the cluster: a dry run that lists its
@@ -65,14 +68,26 @@ export function undoDifferences(
   return entry?.changed ? differencesIn(entry.changed, entry.records).map(reversed) : null;
 }
 
-/**
- * Whether two previews list the same changes. An undo has no conditions, so the tools repeat its preview before they let
- * it overwrite later changes.
- */
-export function haveSameChanges(one: WritePreview, other: WritePreview): boolean {
+/** Sends an undo that overwrites only the changes in the preview `shown`, and fails with `preconditionFailed` otherwise. */
+export async function undoAsShown(
+  client: Pick<MetadManageClient, 'undo' | 'dryRun'>,
+  version: number,
+  shown: WritePreview | null,
+  options: NonNullable<Parameters<MetadManageClient['undo']>[1]>,
+): Promise<WriteResult> {
+  const { overwrite = false, expose = false, signal } = options;
+  if (shown === null || !overwrite) return client.undo(version, options);
+  try {
+    return await client.undo(version, { ...options, reviewedAt: shown.version });
+  } catch (error) {
+    if (!(error instanceof MetadError) || ![400, 409].includes(Number(error.status))) throw error;
+  }
+  // A cluster with nodes of 0.11.0 refuses the condition, so the preview is repeated instead.
   const textOf = ({ changes, records, truncated }: WritePreview) =>
     JSON.stringify([changes, records, truncated]);
-  return textOf(one) === textOf(other);
+  if (textOf(shown) !== textOf(await client.dryRun.undo(version, { overwrite, expose, signal })))
+    throw new MetadError('preconditionFailed', 'the undo would overwrite other changes now', { status: 412 });
+  return client.undo(version, options);
 }
 
 /**

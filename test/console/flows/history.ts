@@ -115,6 +115,8 @@ export function historyFlows(stage: Stage): void {
     expect(await stage.valueAt('/undone')).toBe('3 ');
     await tab.submit('Undo');
     expect(await client.data.get('/undone')).toMatchObject({ value: '1' });
+    await tab.go('#/history?kind=data&name=/undone');
+    await tab.sees(`undid version ${version}, and thereby changed /undone`);
   });
 
   test("warns that an undo from one path's history reverses the whole version", async () => {

@@ -29,7 +29,8 @@ export function describeVersion(entry: HistoryEntry): string {
       : group;
   // The author's address is left out, because the list shows it beside the sentence.
   const who = short(author.replace(/ \([\da-f.:]+\)$/, '')) || 'Somebody';
-  if (changed === null) return `${who} made ${describeUnlisted(entry)}`;
+  const lead = entry.undid === undefined ? who : `${who} undid version ${entry.undid}, and thereby`;
+  if (changed === null) return `${lead} made ${describeUnlisted(entry)}`;
   // An undo can add an enrolled host too.
   const isEnrollment =
     author.startsWith('the gateway ') &&
@@ -41,7 +42,7 @@ export function describeVersion(entry: HistoryEntry): string {
   if (erased.length > 0)
     clauses.push(`changed ${plural(erased.length, 'value')} whose history has been erased`);
   if (clauses.length === 0) return `${who} made all guests read their metadata again`;
-  return `${who} ${clauses.join('; ')}`;
+  return `${lead} ${clauses.join('; ')}`;
 }
 
 /** Returns the grammatical object for one group of changes, such as `the rules of 10.0.0.5` or `4 values in /roles`. */

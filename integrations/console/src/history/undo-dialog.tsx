@@ -3,7 +3,7 @@ import { type HistoryEntry, MetadError, type WriteOptions } from '@metad/metad-a
 import { useState } from 'preact/hooks';
 import { describeChangedBranches } from '../../../operator-shared/src/differences.ts';
 import { mayHaveApplied } from '../../../operator-shared/src/error-texts.ts';
-import { addressesOf, haveSameChanges, undoDifferences } from '../../../operator-shared/src/previews.ts';
+import { addressesOf, undoAsShown, undoDifferences } from '../../../operator-shared/src/previews.ts';
 import { Effects } from '../delivery/effects.tsx';
 import { WriteImpact } from '../delivery/write-impact.tsx';
 import { Check } from '../parts/controls.tsx';
@@ -64,21 +64,15 @@ export function UndoDialog({
   const refusal = read.value?.refusal ?? null;
   const write = useWrite([version, overrides]);
   const sendIfAsShown = async (options: WriteOptions) => {
-    const shown = overrides.overwrite && read.value?.preview;
-    if (
-      shown &&
-      !haveSameChanges(shown, await client.dryRun.undo(version, { ...overrides, signal: options.signal }))
-    ) {
+    try {
+      return await undoAsShown(client, version, read.value?.preview ?? null, { ...options, ...overrides });
+    } catch (error) {
+      if (!overrides.overwrite || !isKind(error, 'preconditionFailed')) throw error;
       setRound(round + 1);
-      throw new MetadError(
-        'preconditionFailed',
-        'The undo would now overwrite other changes, which are shown above',
-        {
-          mayHaveApplied: mayHaveApplied(write.error),
-        },
-      );
+      throw new MetadError('preconditionFailed', 'The undo would now overwrite other changes, which are shown above', {
+        mayHaveApplied: mayHaveApplied(write.error) || mayHaveApplied(error),
+      });
     }
-    return client.undo(version, { ...options, ...overrides });
   };
   const undo = async () => {
     if (await write.send(`Undid version ${version}`, sendIfAsShown)) onClose();

@@ -22,8 +22,8 @@ export function Exposed({ explanation: { ip, range, exposed } }: { readonly expl
           words={['Withdraw', 'Withdrew the exposure']}
           isRemoval
           plan={async ({ client, signal }) => {
-            const [present] = (await client.exposures.page({ reader: range ?? ip, signal })).items;
-            return planExposure(present?.reader ?? range ?? ip, present?.paths ?? {}, {});
+            const { items, version } = await client.exposures.page({ reader: range ?? ip, signal });
+            return planExposure(items[0]?.reader ?? range ?? ip, { present: items[0], version }, {});
           }}
           onDone={() => setWithdrawing(false)}
           onClose={() => setWithdrawing(false)}

@@ -13,7 +13,7 @@ import { grantOf, targetsOf } from '../../../operator-shared/src/grant.ts';
 import type { DesiredState } from '../desired-state/desired-state.ts';
 import type { ActualState } from './actual-state.ts';
 import { stepOf } from './plan-hosts.ts';
-import { joinSteps, PHASE, type Step } from './steps.ts';
+import { joinSteps, PHASE, type Step, VERSION_PLACEHOLDER } from './steps.ts';
 
 /**
  * Adds the exposures of the files to the steps. An exposure joins the step that writes its reader, because the cluster
@@ -37,7 +37,7 @@ export function withExposures(
   for (const [reader, paths] of desired.exposures) {
     const owner = hostOf.get(reader) ?? reader;
     const present = actual.exposures?.get(reader) ?? actual.exposures?.get(owner);
-    const step = stepOf(PHASE.access, planExposure(reader, present?.paths ?? {}, paths));
+    const step = stepOf(PHASE.access, planExposure(reader, { present, version: VERSION_PLACEHOLDER }, paths));
     const at = positions.get(owner) ?? -1;
     if (all[at] !== undefined) all[at] = joinSteps(all[at], step);
     else if (step.differences.length > 0) all.push({ ...step, subject: `exposures/${reader}` });

@@ -5,11 +5,11 @@ import {
   describeUnlisted,
   differencesIn,
 } from '../../../operator-shared/src/differences.ts';
-import { type RemedyTexts, refusalText } from '../../../operator-shared/src/error-texts.ts';
+import { mayHaveApplied, type RemedyTexts, refusalText } from '../../../operator-shared/src/error-texts.ts';
 import { hasInheritedTime } from '../../../operator-shared/src/history-time.ts';
-import { haveSameChanges, undoDifferences } from '../../../operator-shared/src/previews.ts';
+import { undoAsShown, undoDifferences } from '../../../operator-shared/src/previews.ts';
 import { printable } from '../../../operator-shared/src/text.ts';
-import { conflict, notFound, onStatus } from '../framework/command-error.ts';
+import { conflict, notFound, onStatus, statusOf } from '../framework/command-error.ts';
 import { confirm } from '../framework/confirm.ts';
 import { formatDifferences, printedChanges } from '../framework/format-differences.ts';
 import { type ManageSession, manageCommand } from '../framework/manage-command.ts';
@@ -56,10 +56,11 @@ function formatPage({ changes, next }: HistoryPage, path: string): string {
 }
 
 function headOf(entry: HistoryEntry): string {
-  const { version, time, author, undo } = entry;
+  const { version, time, author, undo, undid } = entry;
+  const undoNote = undid === undefined ? '' : `  (undid version ${undid})`;
   const timeNote = hasInheritedTime(entry) ? '  (the time shown is that of the preceding write)' : '';
   const seconds = `${time.slice(0, 10)} ${time.slice(11, 19)} UTC`;
-  return `Version ${version}  ${seconds}  ${printable(author)}${undo ? '' : "  (can't be undone)"}${timeNote}`;
+  return `Version ${version}  ${seconds}  ${printable(author)}${undoNote}${undo ? '' : "  (can't be undone)"}${timeNote}`;
 }
 
 function bodyOf(entry: HistoryEntry): string {
@@ -132,11 +133,10 @@ async function undo(version: number, flags: UndoFlags, session: ManageSession): 
       value: () => String(version),
     });
   if (!flags.yes) await confirm(`Undo version ${version}?`, signal);
-  if (!flags.yes && how.overwrite && preview !== null) {
-    const current = await withAdvice(client.dryRun.undo(version, how));
-    if (!haveSameChanges(preview, current)) throw conflict(CHANGED_MEANWHILE);
-  }
-  const undone = await withAdvice(client.undo(version, how));
+  const undoing = undoAsShown(client, version, flags.yes ? null : preview, how).catch((error: unknown) => {
+    throw how.overwrite && !flags.yes && statusOf(error) === 412 && !mayHaveApplied(error) ? conflict(CHANGED_MEANWHILE) : error;
+  });
+  const undone = await withAdvice(undoing);
   const all = joinWarnings(warnings, [undone]);
   all.slice(warnings.length).forEach(warn);
   const isReversible = entry !== null && entry.changed !== null && changes?.length !== 0;

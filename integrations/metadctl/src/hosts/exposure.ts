@@ -1,13 +1,15 @@
-import type { ExposedPaths, Exposure } from '@metad/metad-api/client';
+import { EVERY_TENANT } from '@metad/kv-store/internal/vm/host-model';
+import type { ExposedPaths } from '@metad/metad-api/client';
 import { Command } from 'commander';
 import { recordDifferences } from '../../../operator-shared/src/differences.ts';
 import { describeExposed, planExposure } from '../../../operator-shared/src/exposures.ts';
 import { printable } from '../../../operator-shared/src/text.ts';
 import { parseWrittenPath } from '../framework/argument-parsers.ts';
-import { notFound } from '../framework/command-error.ts';
+import { notFound, usageError } from '../framework/command-error.ts';
 import { Listing } from '../framework/listing.ts';
 import { type ManageSession, manageCommand } from '../framework/manage-command.ts';
-import { type WriteFlags, write, writeCommand } from '../framework/write.ts';
+import { type WriteFlags, writeCommand, writeRetrying } from '../framework/write.ts';
+import { selectExistingHost } from './find-host.ts';
 
 const READER = ['<reader>', 'Name of a host, an address without a host, or an IP range'] as const;
 const PATH_HELP = 'Path of an allow rule, a mapping target or a profile, exactly as the reader has it';
@@ -20,9 +22,10 @@ export function exposureCommand(): Command {
       '<tenants...>',
       'Tenants whose data it may see there, or "*" for all present and future tenants',
     )
-    .sessionAction((session, reader: string, path: string, tenants: string[], flags: WriteFlags) =>
-      change(reader, (paths) => ({ ...paths, [path]: [...(paths[path] ?? []), ...tenants] }), flags, session),
-    );
+    .sessionAction(async (session, reader: string, path: string, tenants: string[], flags: WriteFlags) => {
+      for (const tenant of tenants) await expectTenant(tenant, session);
+      await change(reader, (paths) => ({ ...paths, [path]: [...(paths[path] ?? []), ...tenants] }), flags, session);
+    });
   const confirm = writeCommand(
     'confirm',
     'Keep an exposure that the upgrade has stored, and end its health warning.',
@@ -61,17 +64,31 @@ function expectSome(reader: string, paths: ExposedPaths, path?: string): Exposed
   );
 }
 
-async function change(
+/** Refuses a tenant that nothing has, because it is probably misspelled. */
+async function expectTenant(tenant: string, { client, signal }: ManageSession): Promise<void> {
+  if (tenant === '') throw usageError('a tenant must not be empty; data without a tenant needs no exposure');
+  if (tenant === EVERY_TENANT || (await client.hosts.page({ tenant, pageSize: 1, signal })).items.length > 0) return;
+  for (const owners of [client.networks, client.profiles, client.leftovers])
+    for await (const owner of owners.list({ signal })) if (owner.tenant === tenant) return;
+  throw notFound(printable(`no host, profile or network has the tenant "${tenant}"; check its spelling`));
+}
+
+function change(
   name: string,
   edit: (paths: ExposedPaths) => ExposedPaths,
   flags: WriteFlags,
   session: ManageSession,
 ): Promise<void> {
-  const { items } = await session.client.exposures.page({ reader: name, signal: session.signal });
-  const { reader, paths, confirmed }: Exposure = items[0] ?? { reader: name, paths: {}, confirmed: true };
-  const plan = planExposure(reader, paths, edit(paths));
-  const confirmation = recordDifferences(`exposure ${reader}`, { unconfirmed: !confirmed }, {});
-  await write({ ...plan, differences: [...plan.differences, ...confirmation] }, flags, session);
+  const makePlan = async () => {
+    const { items, version } = await session.client.exposures.page({ reader: name, signal: session.signal });
+    const [present] = items;
+    if (present === undefined && !name.includes('/')) await selectExistingHost(name, session);
+    const { reader = name, paths = {}, confirmed = true } = present ?? {};
+    const plan = planExposure(reader, { present, version }, edit(paths));
+    const confirmation = recordDifferences(`exposure ${reader}`, { unconfirmed: !confirmed }, {});
+    return { ...plan, differences: [...plan.differences, ...confirmation] };
+  };
+  return writeRetrying(makePlan, flags, session);
 }
 
 function listCommand(): Command {

@@ -77,7 +77,7 @@ function encodeWrite(command: WriteCommand): Uint8Array {
   // A command that no node can read must not get into the log.
   readWrite(command, fields);
   const bytes = packPlain(fields, fieldsOffset(WRITE_FORMAT));
-  bytes[0] = Math.max(WRITE_FORMAT, WRITE_FORMATS[levelOfOperations(command.operations)]);
+  bytes[0] = Math.max(WRITE_FORMAT, WRITE_FORMATS[levelOfOperations(command.operations, command.preconditions)]);
   writeStamp(bytes, command);
   return bytes;
 }
@@ -100,7 +100,7 @@ function decodeUntagged(bytes: Uint8Array): Command {
     throw new CommandFormatError('a write command of this format must have 4 fields, but has 5');
   // Only commands above `HOSTS_LEVEL` are checked against the format. Stored logs may have commands of lower levels
   // in any format.
-  if (levelOfOperations(write.operations) > Math.max(level, HOSTS_LEVEL))
+  if (levelOfOperations(write.operations, write.preconditions) > Math.max(level, HOSTS_LEVEL))
     throw new CommandFormatError(`a write of format ${format} has a newer command than that format supports`);
   return write;
 }

@@ -74,7 +74,7 @@ export const CORE_LAYOUTS: Layouts<Exclude<CodedCommand, VmCommand>> = {
   setRules: { rules: pairsOf(TEXT, RULES) },
   deleteRules: { hosts: TEXTS },
   setSettings: { settings: TEXT_PAIRS },
-  undo: { version: VERSION, overwrites: FLAG, exposes: FLAG },
+  undo: { version: VERSION, overwrites: FLAG, exposes: FLAG, reviewedAt: trailing(VERSION) },
 
   setFeatureLevel: { level: FEATURE_LEVEL },
   compareRows: { trusted: nullable(NODE_ID, '') },
@@ -92,7 +92,7 @@ export const CORE_LAYOUTS: Layouts<Exclude<CodedCommand, VmCommand>> = {
 };
 
 const KIND = indexIn<ConditionKind>(
-  [...TREES, 'rules', 'host', 'range', 'network', 'hostData', 'profile', 'profileData', 'setting'],
+  [...TREES, 'rules', 'host', 'range', 'network', 'hostData', 'profile', 'profileData', 'setting', 'exposure'],
   'target of a precondition',
 );
 const VALUE_KIND = checked(

@@ -6,6 +6,7 @@ import type {
   Command,
   LeaderCommand,
   Operations,
+  Precondition,
   UndoCommand,
 } from './command.ts';
 import { CORE_LAYOUTS } from './command-layouts.ts';
@@ -20,6 +21,7 @@ import {
   REATTACH_LEVEL,
   RENEWAL_LEVEL,
   SKIPPED_VERSIONS_LEVEL,
+  REVIEWED_UNDO_LEVEL,
   TENANT_RULE_LEVEL,
   UNDO_LEVEL,
 } from './feature-level.ts';
@@ -115,8 +117,10 @@ export function levelOfFormat(format: number | undefined): number | undefined {
   return LEVEL_BY_FORMAT.get(format);
 }
 
-/** The highest level that `COMMANDS` gives to any of the operations. */
-export function levelOfOperations(operations: Operations): WriteLevel {
+/** The highest level that any of the operations or conditions needs. */
+export function levelOfOperations(operations: Operations, conditions: readonly Precondition[] = []): WriteLevel {
+  if (operations[0] && 'reviewedAt' in operations[0]) return REVIEWED_UNDO_LEVEL;
+  if (conditions.some(({ tree }) => tree === 'exposure')) return TENANT_RULE_LEVEL;
   let highest: WriteLevel = FIRST_FEATURE_LEVEL;
   for (const { type } of operations) {
     const { level } = COMMANDS[type];

@@ -27,7 +27,7 @@ export function isChangeKind(kind: string): kind is ChangeKind {
  * A `setting` has the path `/NAME`, allows only `equals`, and is empty if it is not set.
  */
 export type ConditionKind =
-  TreeName | 'rules' | 'host' | 'range' | 'network' | 'hostData' | 'profile' | 'profileData' | 'setting';
+  TreeName | 'rules' | 'host' | 'range' | 'network' | 'hostData' | 'profile' | 'profileData' | 'setting' | 'exposure';
 
 /**
  * One change of the state. Its paths are canonical and its content is checked before it is proposed. So applying it
@@ -85,6 +85,8 @@ export interface UndoCommand {
   readonly overwrites: boolean;
   /** Undo even if later rules or mappings could show the restored data to clients. */
   readonly exposes: boolean;
+  /** Limits `overwrites` to the changes up to this version. Needs `REVIEWED_UNDO_LEVEL`. */
+  readonly reviewedAt?: Version;
 }
 
 /** A condition that is checked right before a write is applied. If one fails, nothing of the write is applied. */

@@ -131,6 +131,9 @@ export const STRICT_MAPPINGS_LEVEL = 11;
 /** The branch of a version that is too large for the history is recorded: see large-versions.ts. */
 export const LARGE_VERSIONS_LEVEL = 11;
 
+/** Adds `UndoCommand.reviewedAt`, and records which version an undo has reverted. */
+export const REVIEWED_UNDO_LEVEL = 11;
+
 /**
  * Every supported peer knows this level. A leader raises the cluster to it regardless of the other members, and accepts
  * no write before that.

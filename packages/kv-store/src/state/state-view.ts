@@ -7,6 +7,7 @@ import { type ErasableVersions, findErasable } from '../apply/erase.ts';
 import { areUndoable, decodeValues, ERASED, type PriorValue } from '../apply/history/history-changes.ts';
 import { type KeptBranch, KeptBranches } from '../apply/history/kept-branches.ts';
 import { IS_UNDOABLE } from '../apply/history/kept-values.ts';
+import { UNDONE_SETTING, undoneVersions } from '../apply/history/undone-versions.ts';
 import { branchOfLargeVersion, LARGE_VERSIONS_SETTING } from '../apply/history/large-versions.ts';
 import { SKIPPED_SETTING, SkippedVersions } from '../apply/history/skipped-versions.ts';
 import { LeaseRows } from '../apply/leases/lease-rows.ts';
@@ -237,6 +238,11 @@ export class StateView {
    */
   branchOfLarge(changedBy: Version): string | undefined {
     return branchOfLargeVersion(this.setting(LARGE_VERSIONS_SETTING), changedBy);
+  }
+
+  /** @internal */
+  undoneVersions(): ReadonlyMap<Version, Version> {
+    return undoneVersions(this.setting(UNDONE_SETTING));
   }
 
   /**

@@ -78,6 +78,8 @@ export interface HistoryEntry {
   readonly author: string;
   /** Whether this version can be undone. */
   readonly undo: boolean;
+  /** The version that this one has undone. Only the last 1000 undos have it, and only in `history`. */
+  readonly undid?: number;
   /** Null when the change was too large to be kept, or is `trimmed`. */
   readonly changed: readonly Change[] | null;
   /** True if the version is older than the history, and is listed only because it can still be undone. */
@@ -220,10 +222,10 @@ export interface HiddenPage {
   readonly cursor: string | null;
 }
 
-/** What a condition is about. For rules, a host, a range or a profile, `path` is `/` followed by the name. */
+/** What a condition is about. For rules, a host, a range, a profile or an exposure, `path` is `/` followed by the name. */
 type ConditionTarget = {
   readonly path: string;
-  readonly tree?: 'data' | 'mapping' | 'rule' | 'host' | 'range' | 'profile' | undefined;
+  readonly tree?: 'data' | 'mapping' | 'rule' | 'host' | 'range' | 'profile' | 'exposure' | undefined;
 };
 
 /** A condition of a batch. The batch is applied only if all its conditions hold. */
@@ -260,6 +262,7 @@ export interface UndoBody {
   readonly version: number;
   readonly overwrite?: boolean | undefined;
   readonly expose?: boolean | undefined;
+  readonly reviewedAt?: number | undefined;
 }
 
 /** The body of `POST /v1/erase` and of its preview. */

@@ -37,7 +37,7 @@ export interface WritePreview extends Pick<Diff, 'changes' | 'records' | 'trunca
   readonly emptyTargets?: readonly string[];
 }
 
-/** The present values that a host, an address or a range could newly read after a write, or read no more. */
+/** The values that a host, an address or a range could newly read after a write, or read no more. */
 export interface AccessEffect {
   /** The host that has the address after the write. Null for a range, and for an address that leaves its host. */
   readonly host: string | null;

@@ -1,6 +1,6 @@
 import type { MetadataState } from './answer.ts';
 import type { CallOptions } from './call.ts';
-import { check, checkOptions, FIELDS, FLAG, OBJECT, TEXT } from './checks.ts';
+import { check, checkOptions, FIELDS, FLAG, OBJECT, TEXT, VERSION } from './checks.ts';
 import {
   type Batch,
   type BatchOperation,
@@ -204,14 +204,14 @@ export class MetadManageClient {
    * Reverts the write that created `version`, by writing the old values back. Fails with `gone` if the history no
    * longer has the old values. Fails with `preconditionFailed` if a later write has changed the same paths (pass
    * `overwrite` to undo anyway), or if newer access rules or mappings could reveal the old values to clients (pass
-   * `expose` to undo anyway).
+   * `expose` to undo anyway). `reviewedAt` limits `overwrite` to the changes up to that version, such as a preview's.
    */
   async undo(
     version: number,
-    given: WriteOptions & { readonly overwrite?: boolean; readonly expose?: boolean } = {},
+    given: WriteOptions & { readonly overwrite?: boolean; readonly expose?: boolean; readonly reviewedAt?: number } = {},
   ): Promise<WriteResult> {
-    const { overwrite, expose, ...options } = checkOptions(given, { overwrite: FLAG, expose: FLAG });
-    const body: UndoBody = { version, overwrite, expose };
+    const { overwrite, expose, reviewedAt, ...options } = checkOptions(given, { overwrite: FLAG, expose: FLAG, reviewedAt: VERSION });
+    const body: UndoBody = { version, overwrite, expose, reviewedAt };
     return this.#calls.write({ method: 'POST', target: '/v1/undo', body }, options);
   }
 

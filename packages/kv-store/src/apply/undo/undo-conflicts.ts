@@ -2,12 +2,13 @@ import type Database from 'better-sqlite3';
 import type { ChangeKind, Refusal, UndoCommand, WriteCommand } from '../../commands/command.ts';
 import { NEXT_GRANTS_LEVEL } from '../../commands/feature-level.ts';
 import { ALLOW, type Grant, targetsOf } from '../../commands/grant.ts';
-import { canonicalPath, joinPath, parentOf, ROOT, rangeBelow, segmentsOf } from '../../commands/path.ts';
+import { canonicalPath, isAtOrBelow, joinPath, parentOf, ROOT, rangeBelow, segmentsOf } from '../../commands/path.ts';
 import type { AccessRule, TreeName } from '../../commands/state-content.ts';
 import type { Version } from '../../commands/version.ts';
 import type { VmFeatures } from '../boundary/vm-features.ts';
 import { withPlainTable } from '../checksums/checksum-writer.ts';
 import { asideTables } from '../history/aside-tables.ts';
+import { decodeNames } from '../history/history-changes.ts';
 import type { Position } from '../tables/position.ts';
 import { decodeRules } from '../tables/rule-table.ts';
 import { commonAncestor, HAS_NEW_ACCESS } from './undo-size.ts';
@@ -64,7 +65,9 @@ export class UndoConflicts {
     const { version, overwrites, exposes } = undo;
     const refusal = this.#vm.checkUndo(undo, write, before);
     if (refusal !== null) return refusal;
-    const changed = overwrites ? null : this.#findLaterChange({ version, floor: before.versionFloor });
+    const changed = overwrites
+ ? this.#findUnreviewed(undo, before)
+ : this.#findLaterChange({ version, floor: before.versionFloor });
     if (changed !== null) return { type: 'undoRefused', obstacle: { type: 'overwrites', ...changed } };
     const host = exposes ? null : this.#findExposed(version, before.featureLevel);
     if (host !== null) return { type: 'undoRefused', obstacle: { type: 'exposes', host } };
@@ -100,13 +103,34 @@ export class UndoConflicts {
     return commonAncestor(hasNoSiblingBetween ? first : (parentOf(first) ?? ROOT), last);
   }
 
-  #findLaterChange(undone: Undone): { readonly kind: ChangeKind; readonly name: string } | null {
+  #findLaterChange(undone: Undone): ChangedItem | null {
     for (const tree of ['data', 'mapping'] as const) {
       const path = this.#findLaterRow(undone, tree);
       if (path !== null) return { kind: tree, name: path };
     }
     const client = this.#statements.changedRules.get(undone.version);
     return client === undefined ? null : { kind: 'rules', name: client };
+  }
+
+  /** Finds a change after `reviewedAt` that the undo may overwrite. Only the history knows of removals. */
+  #findUnreviewed({ version, reviewedAt }: UndoCommand, before: Position): ChangedItem | null {
+    if (reviewedAt === undefined) return null;
+    const unknown = { kind: 'data', name: ROOT } as const;
+    if (reviewedAt < before.historyStart || reviewedAt > before.version) return unknown;
+    const areas = { data: this.#areaOf(version, 'data'), mapping: this.#areaOf(version, 'mapping') };
+    const conflicts = ([kind, name]: readonly [ChangeKind, string, ...unknown[]]): boolean => {
+      if (kind !== 'data' && kind !== 'mapping')
+        return this.#statements.removedAt.get(version, kind, name) !== undefined;
+      const area = areas[kind];
+      const isNear = area !== null && (isAtOrBelow(name, area) || isAtOrBelow(area, name));
+      return isNear && this.#isLater([name, before.version + 1], version, kind);
+    };
+    for (const changes of this.#statements.changesAfter.iterate(reviewedAt)) {
+      if (changes === null) return unknown;
+      const found = decodeNames(changes).find(conflicts);
+      if (found !== undefined) return { kind: found[0], name: found[1] };
+    }
+    return null;
   }
 
   /**
@@ -185,6 +209,7 @@ interface Undone {
   readonly floor: Version;
 }
 
+type ChangedItem = { readonly kind: ChangeKind; readonly name: string };
 type Row = [path: string, version: number];
 
 /** The part of a rule's path before the first wildcard. */
@@ -211,6 +236,9 @@ function prepareStatements(db: Database.Database) {
     hasValueBetween: db.prepare<[...Scope, from: string, to: string], 1>(
       `SELECT 1 ${kept} AND name >= ? AND name < ? AND before IS NOT NULL LIMIT 1`,
     ),
+    changesAfter: db
+      .prepare<[version: number], string | null>('SELECT changes FROM history WHERE version > ? ORDER BY version')
+      .pluck(),
     changedRules: db
       .prepare<[version: number], string>(
         `SELECT name FROM kept LEFT JOIN rules ON host = name WHERE kept.version = ? AND kind = 'rules'

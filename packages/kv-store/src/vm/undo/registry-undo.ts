@@ -54,7 +54,7 @@ export class RegistryUndo {
    * HostConflict.
    */
   check(
-    { version, overwrites }: UndoCommand,
+    { version, overwrites, reviewedAt }: UndoCommand,
     { isByAdmin }: Pick<WriteCommand, 'isByAdmin'>,
     featureLevel: number,
   ): HostConflict | Obstacle | null {
@@ -71,8 +71,12 @@ export class RegistryUndo {
     const conflict =
       this.#findNewOwner(version, new Set(hosts.map(({ name }) => name))) ??
       findMissingProfile(this.#stored, restored);
-    if (conflict !== null || overwrites) return conflict;
-    const changed = records.find((kept) => this.#hasChanged(kept, version));
+    if (conflict !== null) return conflict;
+    const changed = records.find((kept) =>
+      overwrites
+        ? kept.before === null && (this.#stored.row(kept.kind, kept.name)?.touched ?? 0) > (reviewedAt ?? Infinity)
+        : this.#hasChanged(kept, version),
+    );
     return changed === undefined ? null : { type: 'overwrites', kind: changed.kind, name: changed.name };
   }
 

@@ -89,7 +89,7 @@ const NAMES = z
 /** An item of `if`. With `version`, the path must be unchanged since that version. */
 const CONDITION = z
   .strictObject({
-    tree: z.enum(['data', 'mapping', 'rule', 'host', 'range', 'profile']).default('data'),
+    tree: z.enum(['data', 'mapping', 'rule', 'host', 'range', 'profile', 'exposure']).default('data'),
     path: TEXT,
     version: z.int().positive().optional(),
     absent: z.literal(true).optional(),

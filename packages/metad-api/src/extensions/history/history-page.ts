@@ -82,8 +82,10 @@ export function* readHistoryPage(
   }
   const values = new AfterValues(view, newest, yield* indexes.after(view, newest), query.records);
   const changes: Document[] = [];
+  const undone = view.undoneVersions();
   for (const entry of entries) {
-    const document = yield* entryDocument(view, entry, query, values, meter);
+    const undid = undone.get(entry.version);
+    const document = yield* entryDocument(view, { ...entry, undid }, query, values, meter);
     if (document !== null && entry.isListed) changes.push(document);
   }
   return ok(record({ from: view.historyStart(), changes, next }));
@@ -150,12 +152,12 @@ class AfterValues {
 /** Renders one version of the history. Returns null if all its values are the same before and after. */
 function* entryDocument(
   view: StateView,
-  { version, time, author, changes, isUndoable }: HistoryEntry,
+  { version, time, author, changes, isUndoable, undid }: HistoryEntry & { readonly undid: Version | undefined },
   { records, branches, namesOwners }: HistoryQuery,
   values: AfterValues,
   meter: StepMeter,
 ): Steps<Document | null> {
-  const head = { version, time: new Date(time).toISOString(), author, undo: isUndoable };
+  const head = { version, time: new Date(time).toISOString(), author, undo: isUndoable, ...(undid && { undid }) };
   if (changes === null) {
     values.skip(version);
     const within = isUndoable ? changedBranches(view, version, branches) : [];

@@ -17,7 +17,7 @@ import {
   type OperationItem,
   PATCH_ELSEWHERE,
 } from '../../extensions/batches/batch-route.ts';
-import { exposureOperation } from '../exposures/exposure-routes.ts';
+import { exposureOperation, readReader } from '../exposures/exposure-routes.ts';
 import { addressCommand, putHost } from '../hosts/routes/host-commands.ts';
 import { putProfile } from '../profiles/profile-commands.ts';
 import { rangeOperation } from '../ranges/range-routes.ts';
@@ -30,8 +30,8 @@ export const BATCH_RECORDS: BatchRecords = {
   tops: ['/v1/hosts', '/v1/profiles', '/v1/ranges', '/v1/exposures'],
   readOperation: recordOperation,
   locate(tree, path) {
-    if (tree === 'range') {
-      const name = readRange(path.slice(1));
+    if (tree === 'range' || tree === 'exposure') {
+      const name = (tree === 'range' ? readRange : readReader)(path.slice(1));
       return name.type === 'ok' ? ok(`/${name.value}`) : name;
     }
     return segmentsOf(path).length === 1

@@ -151,7 +151,7 @@ export function exposureOperation(name: string, value: JsonValue | undefined): C
   return ok({ type: 'setExposure', name: reader.value, exposed });
 }
 
-function readReader(name: string): Checked<string> {
+export function readReader(name: string): Checked<string> {
   if (name.includes('/')) return readRange(name);
   const reader = clientInAnySpelling(name) ?? (HOST_NAME.test(name) ? name : null);
   return reader === null

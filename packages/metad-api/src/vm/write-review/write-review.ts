@@ -1,4 +1,5 @@
 import { isUndo, TENANT_RULE_LEVEL } from '@metad/kv-store/internal';
+import { NO_EXPOSURES_YET } from '../../client/vm/managed-exposures.ts';
 import { type AccessChange, dataPathOfCondition } from '@metad/kv-store/internal/vm';
 import { atItem, type Checked, ok, type Problem, refuse } from '../../core/http/problem.ts';
 import type { Warning } from '../../core/http/warning-list.ts';
@@ -103,12 +104,12 @@ async function findLeak({ plan, mayReadRules }: WriteToReview, parts: ReviewPart
     (plan.isLiteral || isOriginal ? null : refuseLosingRule(operations, parts.feed)) ?? [];
   if (losing) return items === undefined ? losing : atItem('do', items[at] ?? at, losing);
   const findForeign = () =>
-    parts.feed.read((view) => {
+    parts.feed.read((view): Problem | null => {
       // Nodes of 0.11.0 keep the cluster at a level where the state machine accepts these grants.
-      const conflict =
-        view.featureLevel() < TENANT_RULE_LEVEL &&
-        !plan.exposes &&
-        view.effects().findTenantConflict(operations);
+      const isUpgrading = view.featureLevel() < TENANT_RULE_LEVEL;
+      if (isUpgrading && operations.some(({ type }) => type === 'setExposure'))
+        return { reason: 'conflict', message: NO_EXPOSURES_YET };
+      const conflict = isUpgrading && !plan.exposes && view.effects().findTenantConflict(operations);
       return conflict
         ? describeConflict(conflict, { isUndoing: false, mayRead: true })
         : findForeignOffer(view, operations);

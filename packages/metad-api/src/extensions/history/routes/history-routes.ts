@@ -1,6 +1,6 @@
 import { createRoute } from '@hono/zod-openapi';
 import { version as versionOf } from '@metad/kv-store';
-import { canonicalPath, isAtOrBelow, ROOT } from '@metad/kv-store/internal';
+import { canonicalPath, isAtOrBelow, REVIEWED_UNDO_LEVEL, ROOT } from '@metad/kv-store/internal';
 import { z } from 'zod';
 import type { Diff, HistoryEntry, HistoryPage, UndoBody } from '../../../client/documents.ts';
 import { badRequest } from '../../../core/http/problem.ts';
@@ -74,6 +74,7 @@ export const entrySchema = (records: HistoryRecords) =>
       time: z.iso.datetime(),
       author: z.string(),
       undo: z.boolean(),
+      undid: z.int().optional().describe('The version that this one has undone. Only the last 1000 undos have it'),
       changed: z.array(CHANGE).nullable(),
       trimmed: z
         .boolean()
@@ -225,6 +226,7 @@ const UNDO = z.strictObject(
     version: z.int().positive(),
     overwrite: z.boolean().default(false),
     expose: z.boolean().default(false),
+    reviewedAt: z.int().positive().optional().describe('Limits `overwrite` to the changes up to this version, such as that of a preview'),
   } satisfies ShapeOf<UndoBody>,
   { error: ({ code }) => (code === 'invalid_type' ? 'expected {"version": VERSION}' : undefined) },
 );
@@ -252,7 +254,13 @@ function undoRoute(app: PortApp, parts: HistoryParts): void {
         version: versionOf(body.version),
         overwrites: body.overwrite,
         exposes: body.expose,
+        ...(body.reviewedAt !== undefined && { reviewedAt: versionOf(body.reviewedAt) }),
       } as const;
+      if (undo.reviewedAt && parts.feed.read((view) => view.featureLevel()) < REVIEWED_UNDO_LEVEL)
+        return respond(c, {
+          reason: 'conflict',
+          message: '"reviewedAt" needs feature level 11; finish the upgrade of all nodes',
+        });
       return write(c, { operations: [undo], isPreview: one === preview }, parts);
     });
   }

@@ -35,7 +35,7 @@ export interface Effects {
   readonly effectsTruncated: boolean;
 }
 
-/** Lists, for each host, address and range whose access changes, the present values that it would gain and lose. */
+/** Lists, for each host, address and range whose access changes, the values that it would gain and lose. */
 export function* findEffects(
   scan: Scan,
   states: BeforeAndAfter,
@@ -46,6 +46,9 @@ export function* findEffects(
   const deleted = new Set(
     preview.changes.flatMap(({ kind, path, after }) => (kind === 'data' && after === null ? path : [])),
   );
+  const created = preview.changes.flatMap(({ kind, path, before }) =>
+    kind === 'data' && before === null && !deleted.has(path) ? path : [],
+  );
   const effects: AccessEffect[] = [];
   let compared = 0;
   for (const group of groupsToCompare(states, preview, tenants)) {
@@ -55,8 +58,8 @@ export function* findEffects(
     for (const { before, after, ...who } of yield* compileGroup(scan, group)) {
       if (!seesOtherTenants && readAlike(before, after)) continue;
       if (++compared > MAX_COMPARED) return { effects, effectsTruncated: true };
-      const gains = yield* findReadOnlyBy(scan, after, before, tenants, deleted);
-      const losses = yield* findReadOnlyBy(scan, before, after, tenants, null);
+      const gains = yield* findReadOnlyBy(scan, after, before, tenants, { deleted, created });
+      const losses = yield* findReadOnlyBy(scan, before, after, tenants);
       if ([gains, losses].some(({ count, exact }) => count > 0 || !exact))
         effects.push({ ...who, gains, losses });
     }
@@ -151,13 +154,13 @@ function readAlike(one: Access, other: Access, path = ROOT): boolean {
   return describeAccess(one, path) === describeAccess(other, path);
 }
 
-/** Lists the values that `one` reads and `other` does not, except for those in `without`. */
+/** Lists the values that `one` reads and `other` does not. `written` has the values that the write deletes and creates. */
 function* findReadOnlyBy(
-  { view }: Scan,
+  { view, meter }: Scan,
   one: Access,
   other: Access,
   { branches }: TenantChanges,
-  without: ReadonlySet<string> | null,
+  written?: { readonly deleted: ReadonlySet<string>; readonly created: readonly string[] },
 ): Steps<ValueList> {
   let [count, checked, exact] = [0, 0, true];
   // Forbidden values count against the limit too, because a rule with a wildcard may match none of a large branch.
@@ -171,7 +174,7 @@ function* findReadOnlyBy(
       return allowed;
     },
   };
-  const reader = new LeafReader(limitedView, { maxLeaves: 0, maxBytes: 0 }, without);
+  const reader = new LeafReader(limitedView, { maxLeaves: 0, maxBytes: 0 }, written?.deleted ?? null);
   const paths: string[] = [];
   const until = (leaf: string): boolean => {
     if (!other.allows(leaf) && ++count <= MAX_LISTED_PATHS) paths.push(leaf);
@@ -181,6 +184,12 @@ function* findReadOnlyBy(
     if (other.allowsAllBelow(path) === true) continue;
     if (readAlike(one, other, path) && !branches.mayBeIn(ownedBranchOf(path) ?? path)) continue;
     yield* readableLeaves(reader, one, { path, as: '', until });
+  }
+  for (const leaf of written?.created ?? []) {
+    exact &&= ++checked <= MAX_CHECKED_VALUES;
+    if (!exact) break;
+    if (one.allows(leaf)) until(leaf);
+    if (meter.shouldYieldAfter(1)) yield;
   }
   return { count, paths: paths.sort(), exact };
 }
