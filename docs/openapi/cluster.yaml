@@ -235,10 +235,12 @@ components:
               type:
                 - string
                 - "null"
+            salvaged:
+              type: boolean
           required:
             - version
             - last_write
-          description: The version of the restored backup, and the time of its last write. Present while the cluster serves no guest or gateway, because the restore is not confirmed
+          description: The version of the restored backup, and the time of its last write. Present while the cluster serves no guest or gateway, because the restore is not confirmed. With `salvaged`, they describe a salvaged state that has lost rows
         old_data:
           type: array
           items:

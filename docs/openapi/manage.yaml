@@ -1539,6 +1539,7 @@ components:
             - host
             - range
             - profile
+            - exposure
           default: data
         path:
           type: string
@@ -2521,6 +2522,10 @@ components:
           type: string
         undo:
           type: boolean
+        undid:
+          type: integer
+          description: The version that this one has undone. Only the last 1000 undos have it
+          format: int64
         changed:
           type:
             - array
@@ -3186,10 +3191,12 @@ components:
               type:
                 - string
                 - "null"
+            salvaged:
+              type: boolean
           required:
             - version
             - last_write
-          description: The version of the restored backup, and the time of its last write. Present while the cluster serves no guest or gateway, because the restore is not confirmed
+          description: The version of the restored backup, and the time of its last write. Present while the cluster serves no guest or gateway, because the restore is not confirmed. With `salvaged`, they describe a salvaged state that has lost rows
         old_data:
           type: array
           items:
@@ -4168,10 +4175,12 @@ components:
               type:
                 - string
                 - "null"
+            salvaged:
+              type: boolean
           required:
             - version
             - last_write
-          description: The version of the restored backup, and the time of its last write. Present while the cluster serves no guest or gateway, because the restore is not confirmed
+          description: The version of the restored backup, and the time of its last write. Present while the cluster serves no guest or gateway, because the restore is not confirmed. With `salvaged`, they describe a salvaged state that has lost rows
         old_data:
           type: array
           items:
@@ -17026,6 +17035,11 @@ paths:
                 expose:
                   type: boolean
                   default: false
+                reviewedAt:
+                  type: integer
+                  exclusiveMinimum: 0
+                  description: Limits `overwrite` to the changes up to this version, such as that of a preview
+                  format: int64
               required:
                 - version
               additionalProperties: false
@@ -17190,6 +17204,11 @@ paths:
                 expose:
                   type: boolean
                   default: false
+                reviewedAt:
+                  type: integer
+                  exclusiveMinimum: 0
+                  description: Limits `overwrite` to the changes up to this version, such as that of a preview
+                  format: int64
               required:
                 - version
               additionalProperties: false
@@ -17411,6 +17430,10 @@ paths:
                           type: string
                         undo:
                           type: boolean
+                        undid:
+                          type: integer
+                          description: The version that this one has undone. Only the last 1000 undos have it
+                          format: int64
                         changed:
                           type: array
                           items:
@@ -17491,6 +17514,10 @@ paths:
                           type: string
                         undo:
                           type: boolean
+                        undid:
+                          type: integer
+                          description: The version that this one has undone. Only the last 1000 undos have it
+                          format: int64
                         changed:
                           type: array
                           items:

@@ -76,7 +76,7 @@ func (b batch) send(ctx context.Context, api *client.Manage) (client.Answer, err
 // adviceByRemedy replaces the advice of a node, which refers to options of the API that the provider does not offer.
 var adviceByRemedy = map[string]string{
 	"takeData":     "Delete that data, or choose another name",
-	"exposeTenant": "If you intend that, set the host's attribute expose, or grant the access once with metadctl and --expose",
+	"exposeTenant": "If you intend that, set the attribute expose, or grant the access once with metadctl and --expose",
 	"takeOver":     "Release the address from its current owner first",
 }
 

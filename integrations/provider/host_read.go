@@ -42,7 +42,7 @@ func readHost(ctx context.Context, api *client.Manage, prior object) (*remote, e
 	return hosts.readContent(ctx, api, prior, host)
 }
 
-// readExposed returns the other tenants whose data a host may see, by path.
+// readExposed returns the other tenants whose data a host or a range may see, by path.
 func readExposed(ctx context.Context, api *client.Manage, name string) (object, error) {
 	answer, err := api.Query(ctx, "/v1/exposures", url.Values{"reader": {name}})
 	if err != nil {

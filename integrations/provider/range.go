@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/hashicorp/terraform-plugin-framework/resource/schema"
+	"github.com/hashicorp/terraform-plugin-framework/types"
 
 	"metad/integrations/client"
 )
@@ -23,9 +24,13 @@ var rangeKind = kind{
 			"range":   keyAttribute("A range such as 10.0.8.0/24 or 10.0.8.0/24@red"),
 			"mapping": mappingAttribute,
 			"rules":   rulesAttribute,
+			"expose": schema.MapAttribute{
+				Optional: true, ElementType: types.SetType{ElemType: types.StringType},
+				Description: `For each path in the range's rules or mapping, the other tenants whose data its machines may see there. "*" stands for every tenant. If omitted, the provider does not manage them`,
+			},
 		},
 	},
-	normalizers: map[string]normalizer{"range": normalizeRange, "mapping": normalizeMapping, "rules": normalizeRules},
+	normalizers: map[string]normalizer{"range": normalizeRange, "mapping": normalizeMapping, "rules": normalizeRules, "expose": normalizeExposed},
 	read:        readRange,
 	write:       writeRange,
 	owns:        ownedByRange,
@@ -57,18 +62,40 @@ func readRange(ctx context.Context, api *client.Manage, prior object) (*remote, 
 	stored, err := readDocument(ctx, api, "/v1/ranges/"+asString(prior["range"]))
 	if stored != nil {
 		stored.attributes = grantOf(stored.document)
+		if prior["expose"] != nil {
+			stored.attributes["expose"], err = readExposed(ctx, api, asString(prior["range"]))
+		}
 	}
 	return stored, err
 }
 
 func writeRange(ctx context.Context, api *client.Manage, c change) (writeResult, error) {
-	return putDocument(ctx, api, c, "/v1/ranges/", grantDocument(c.wanted))
+	if c.wanted == nil || c.config["expose"] == nil {
+		return putDocument(ctx, api, c, "/v1/ranges/", grantDocument(c.wanted))
+	}
+	b, before := rangeBatch(c.wanted, c.config), c.before
+	if c.relocates {
+		b.require("range", "/"+c.priorKey, before)
+		b.remove("/v1/ranges/" + c.priorKey)
+		before = nil
+	}
+	b.require("range", "/"+c.key, before)
+	answer, err := b.send(ctx, api)
+	return writeResult{warnings: answer.Warnings}, err
+}
+
+// rangeBatch writes a range together with its exposure, because the cluster refuses a new path to another tenant without it.
+func rangeBatch(wanted, config object) (b batch) {
+	name := asString(wanted["range"])
+	b.add("put", "/v1/ranges/"+name, grantDocument(wanted))
+	if paths := config["expose"]; paths != nil {
+		b.add("put", "/v1/exposures/"+name, object{"paths": paths})
+	}
+	return b
 }
 
 func previewRange(w plannedWrite) client.Write {
-	var b batch
-	b.add("put", "/v1/ranges/"+asString(w.wanted["range"]), grantDocument(w.wanted))
-	return b.preview()
+	return rangeBatch(w.wanted, w.config).preview()
 }
 
 func checkRangeFree(ctx context.Context, api *client.Manage, w plannedWrite) error {

@@ -210,6 +210,7 @@ describe('addresses without a registered host', () => {
   const sibling = { put: '/v1/hosts/h', value: { addresses: [RED, RED_2], mapping: { role: '/roles/web' } } };
   test.for<[string, object[][], RegExp]>([
     ['a second network', [[map(DEFAULT)], [map(BLUE, 'peer')]], READS],
+    ['two networks in one write', [[map(DEFAULT), map(BLUE)]], READS],
     [
       'a lease that ends with its mapping',
       [[sibling], [{ post: `/v1/mapping/${RED}`, value: { node: '/nodes/h' } }], [unmap(RED)]],

@@ -97,9 +97,10 @@ export class Secrets {
       for (const place of places) this.#allowed.add(`${name} ${place}`);
   }
 
-  /** The operator has taken the responsibility. */
-  noteExposure(): void {
-    for (const secret of this.#owners.keys())
+  /** The operator has taken the responsibility for the secrets of these hosts, or of all. */
+  noteExposure(names?: readonly string[]): void {
+    const secrets = [...this.#owners].filter(([, owner]) => names?.includes(owner.name) ?? true);
+    for (const [secret] of secrets)
       for (const place of ['red', 'blue', 'tenant red', 'tenant blue'])
         this.#allowed.add(`${secret} ${place}`);
   }
@@ -116,7 +117,8 @@ export class Secrets {
     for (const secret of this.#removed) if (paths.get(secret) === path) this.#erased.add(secret);
   }
 
-  check(sight: Sight): void {
+  /** `peer` is a host without a tenant, to which the last command has given `subject` its first key. */
+  check(sight: Sight, { subject, peer }: { subject?: Host | undefined; peer?: Host | undefined }): void {
     for (const [address, text] of sight.texts) {
       const reader = ownerOf(sight, address);
       for (const [secret] of text.matchAll(/secret-\d+/g)) {
@@ -124,8 +126,10 @@ export class Secrets {
         const owner = this.#owners.get(secret);
         if (owner === undefined) continue;
         const places = [
-          // Only tenants keep hosts apart. A host that enters another network causes a warning.
-          ...(reader?.id === owner.id ? [networkOf(address)] : []),
+          // Only tenants keep hosts apart. A host that enters another network causes a warning, as does a new key to it.
+          ...(reader?.id === owner.id || (reader?.id === subject?.id && owner.id === peer?.id)
+            ? [networkOf(address)]
+            : []),
           ...(reader?.tenant && owner.tenant ? [`tenant ${reader.tenant}`] : []),
         ];
         const silent = places.filter(

@@ -103,7 +103,7 @@ test.for([
   ['host add web 10.0.0.2', 'host edit web --forbid /a', 412],
   ['host edit db --allow /a', 'host edit db --allow /b', 412],
   ['put /a/b 2', 'put /a/c 4', 200],
-  ['put /a/b 2', 'token create reader --scope read', 200],
+  ['put /a/b 2', 'network set red --max-lag 5', 200],
   ['host add web 10.0.0.2', 'host edit db --forbid /a', 200],
 ] as const)('an undo of "%s" that was reviewed before "%s" gets %i', async ([undone, unseen, status]) => {
   const site = await InProcessSite.open();
@@ -116,19 +116,22 @@ test.for([
   expect((await site.node.manage('POST', '/v1/undo', body)).status).toBe(status);
 });
 
-test.for([10, 11])('at level %i, the tools overwrite only the changes that they have shown', async (level) => {
-  const site = await InProcessSite.open(level);
-  const { client } = site;
-  await site.must('put /a 1', 'put /a 2');
-  const [{ version }, how] = [site, { overwrite: true }];
-  const shown = await client.dryRun.undo(version, how);
-  await site.must('put /a 3');
-  await expect(undoAsShown(client, version, shown, how)).rejects.toMatchObject({ status: 412 });
-  await undoAsShown(client, version, await client.dryRun.undo(version, how), how);
-  expect(await site.must('get /a')).toBe('1\n');
-  expect(site.node.replica.state.read((view) => view.featureLevel())).toBe(level);
-  expect(site.node.replica.writes.at(-1)?.operations.some((one) => 'reviewedAt' in one)).toBe(level === 11);
-});
+test.for([10, 11])(
+  'at level %i, the tools overwrite only the changes that they have shown',
+  async (level) => {
+    const site = await InProcessSite.open(level);
+    const { client } = site;
+    await site.must('put /a 1', 'put /a 2');
+    const [{ version }, how] = [site, { overwrite: true }];
+    const shown = await client.dryRun.undo(version, how);
+    await site.must('put /a 3');
+    await expect(undoAsShown(client, version, shown, how)).rejects.toMatchObject({ status: 412 });
+    await undoAsShown(client, version, await client.dryRun.undo(version, how), how);
+    expect(await site.must('get /a')).toBe('1\n');
+    expect(site.node.replica.state.read((view) => view.featureLevel())).toBe(level);
+    expect(site.node.replica.writes.at(-1)?.operations.some((one) => 'reviewedAt' in one)).toBe(level === 11);
+  },
+);
 
 test('the history tells an undo from a write of the old value', async () => {
   const site = await InProcessSite.open();
@@ -152,7 +155,10 @@ test('the preview of an undo lists the restored values that a restored host gain
   const hidden = await site.client.dryRun.batch(
     {
       do: [
-        { put: '/v1/hosts/app', value: { addresses: ['10.0.0.1'], tenant: 'blue', rules: [{ path: '/nodes', mode: 1 }] } },
+        {
+          put: '/v1/hosts/app',
+          value: { addresses: ['10.0.0.1'], tenant: 'blue', rules: [{ path: '/nodes', mode: 1 }] },
+        },
         { put: '/v1/exposures/app', value: { paths: {} } },
         { put: '/v1/hosts/web', value: { addresses: [], tenant: 'red' } },
         { put: '/v1/data/nodes/web/password', value: 'secret' },

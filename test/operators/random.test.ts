@@ -73,6 +73,10 @@ class Model {
     const version = this.#site.version;
     const { code, warnings, changes } = await this.#foretellAndRun(line);
     const sight = await look(this.#site);
+    const peerName = /peer=\/nodes\/(\w+)/.exec(line)?.[1] ?? '';
+    const hadPeer = this.#sight.hosts.some(
+      (one) => one.name !== peerName && JSON.stringify(one).includes(`"/nodes/${peerName}"`),
+    );
     if (code === 0 && line.includes('--address')) expectMoved(this.#leased.get(name), sight, name);
     // An address that an undo takes away was never the host's last one.
     if (code === 0 && verb === 'undo')
@@ -89,7 +93,8 @@ class Model {
     if (code === 0 && host !== undefined && /SECRET|FILES/.test(command) && !subject.startsWith('/roles'))
       this.#secrets.add(secret, host);
     if (verb === 'put') this.#paths.set(secret, subject);
-    if (code === 0 && /--expose|--take-data/.test(line)) this.#secrets.noteExposure();
+    if (code === 0 && /--expose|--take-data/.test(line))
+      this.#secrets.noteExposure(verb === 'undo' ? undefined : [host?.name ?? name, peerName]);
     this.#secrets.noteChanges(changes);
     if (code === 0 && host !== undefined && line.includes('--forbid'))
       this.#restrictions.noteForbid(sight, host, name === host.name ? null : name);
@@ -97,7 +102,8 @@ class Model {
       this.#secrets.noteWarning(warning);
       this.#restrictions.noteWarning(warning, sight);
     }
-    this.#secrets.check(sight);
+    const peer = sight.hosts.find((one) => one.name === peerName && !one.tenant && !hadPeer);
+    this.#secrets.check(sight, { subject: host, peer });
     this.#restrictions.check(sight);
     return this.#site.version > version && verb !== 'undo' ? `undo ${this.#site.version} --yes` : null;
   }

@@ -30,13 +30,18 @@ export function planExposure(
   after: ExposedPaths,
 ): BatchPlan {
   const before = present?.paths ?? {};
-  const condition = present ? { path: `/${present.reader}`, version } : ({ path: `/${reader}`, absent: true } as const);
+  const condition = present
+    ? { path: `/${present.reader}`, version }
+    : ({ path: `/${reader}`, absent: true } as const);
   const sorted = (paths: ExposedPaths) =>
     Object.fromEntries(Object.entries(paths).map(([path, tenants]) => [path, [...new Set(tenants)].sort()]));
   const differences: Difference[] = recordDifferences(`exposure ${reader}`, sorted(before), sorted(after));
   return {
     differences,
-    batch: { if: [{ tree: 'exposure', ...condition }], do: [{ put: targetOf('/v1/exposures', `/${reader}`), value: { paths: after } }] },
+    batch: {
+      if: [{ tree: 'exposure', ...condition }],
+      do: [{ put: targetOf('/v1/exposures', `/${reader}`), value: { paths: after } }],
+    },
   };
 }
 

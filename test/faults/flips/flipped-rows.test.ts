@@ -299,13 +299,20 @@ describe(`a single node, seed ${SEED}`, () => {
     edit(file, `UPDATE rules SET rules = '[["/",1]]' WHERE host = '${GUEST}'`);
     edit(file, `UPDATE registry SET value = '{}' WHERE name = '${RANGES[1]}'`);
     edit(file, "UPDATE data SET value = 'wrong' WHERE path = '/nodes/web-1/key-0'");
+    edit(file, `UPDATE registry SET name = '10.2.0.3/16' WHERE name = '${RANGES[0]}'`);
     expect(await salvage(file)).toMatch(
       /"\/nodes\/web-1\/key-0" of the table data is damaged.*its name may be damaged too.*confirm-restore/s,
     );
     const layered = () => cluster.metadata(1, '/self/config/key-0', '10.1.0.2');
     expect((await layered()).status).toBe(503);
+    expect((await run('range', 'list', '-o', 'value')).output).toBe(`${RANGES[1]}\n`);
+    await cluster.client().ranges.put(RANGES[0], { mapping: { pool: '/pool' } });
     await cluster.client().data.merge('/nodes/web-1', { 'key-0': 'again' });
-    expect((await run('confirm-restore', '--yes')).code).toBe(0);
+    expect((await run('check', 'health')).output).toMatch(/^FAILED +restore: .*lost rows in a salvage/m);
+    expect(await run('confirm-restore', '--yes')).toEqual({
+      code: 0,
+      output: expect.stringMatching(/^The state was salvaged/),
+    });
     expect(json(await layered())).toBe('again');
     expect((await cluster.metadata(1, '/self/site/dns', GUEST)).status).toBe(404);
     expect((await cluster.metadata(1, '/self/pool/password', EXCLUDED)).status).toBe(404);
@@ -330,6 +337,31 @@ describe(`a single node, seed ${SEED}`, () => {
     expect((await run('check', 'health')).output).toMatch(/^FAILED +data: .*corrupt/m);
     expect(json(await cluster.metadata(1, '/self/site/dns', '10.1.0.2'))).toBe(RIGHT);
     expect(await cluster.stop(1)).toMatchObject({ code: 0 });
+  });
+
+  test('it survives a damaged row that it finds while it checks an open long poll', async () => {
+    const file = await reset();
+    await cluster.start(1, ...FLAGS);
+    for (const name of ['web-0', 'web-2', 'web-3'])
+      await cluster.client().hosts.patch(name, { session: 'reported' });
+    const longPoll = cluster.metadata(1, '/self/site/dns?wait=true', '10.1.0.4');
+    await untilWaiting(cluster, 1, 1);
+    edit(file, "UPDATE registry SET version = 0 WHERE kind = 'session' AND name = 'web-3'");
+    await cluster.client().mapping.merge('/10.1.0.4', { more: '/site' });
+    await cluster.client().data.merge('/site', { dns: 'new' });
+    expect((await longPoll).status).toBe(503);
+    expect(json(await cluster.metadata(1, '/self/site/dns', '10.1.0.2'))).toBe('new');
+    expect(await cluster.stop(1)).toMatchObject({ code: 0 });
+  });
+
+  test('an address whose mapping is hidden does not get its range instead', async () => {
+    const file = await reset();
+    await cluster.start(1, ...FLAGS);
+    await cluster.client().mapping.merge(`/${IN_RANGE}`, { site: '/site' });
+    await cluster.stop(1);
+    edit(file, `DELETE FROM mapping WHERE path = '/${IN_RANGE}/site'`);
+    await cluster.start(1, ...FLAGS);
+    expect((await cluster.metadata(1, '/self/pool/password', IN_RANGE)).status).toBe(503);
   });
 
   test('it starts with a damaged network, and refuses only what needs that network', async () => {

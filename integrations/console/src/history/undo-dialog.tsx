@@ -69,9 +69,13 @@ export function UndoDialog({
     } catch (error) {
       if (!overrides.overwrite || !isKind(error, 'preconditionFailed')) throw error;
       setRound(round + 1);
-      throw new MetadError('preconditionFailed', 'The undo would now overwrite other changes, which are shown above', {
-        mayHaveApplied: mayHaveApplied(write.error) || mayHaveApplied(error),
-      });
+      throw new MetadError(
+        'preconditionFailed',
+        'The undo would now overwrite other changes, which are shown above',
+        {
+          mayHaveApplied: mayHaveApplied(write.error) || mayHaveApplied(error),
+        },
+      );
     }
   };
   const undo = async () => {

@@ -9,6 +9,7 @@ import {
   type SalvageFinding,
   type Survivor,
 } from '@metad/kv-store/internal';
+import { canonicalClient, readRange } from '@metad/metad-api/internal';
 import { CommandError, usageError } from '../framework/command-error.ts';
 import type { BackupSource } from './take-backup.ts';
 
@@ -33,6 +34,7 @@ export function stateFileSource(
           cluster: null,
           salvages,
           onFinding: (finding) => warn(describeFinding(finding)),
+          isReader: (name) => name === (canonicalClient(name) ?? Object(readRange(name)).value),
         });
         return read(createReadStream(to));
       }),

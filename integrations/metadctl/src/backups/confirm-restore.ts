@@ -73,6 +73,8 @@ async function readGrants({ client, signal }: ManageSession) {
 
 function describe(backup: UnconfirmedRestore, grants: Awaited<ReturnType<typeof readGrants>>): string {
   const { version, last_write: time } = backup;
+  if (backup.salvaged)
+    return `The state was salvaged at version ${version}, and has lost rows. Without them, a guest may read a wider range or a lower layer.\nFirst write the lost rows again: see "A corrupt state" in docs/operations/incidents.md.`;
   const { hosts, gateway_keys: keys, networks, identity_issuer: issuer } = grants;
   const listed = (lines: readonly string[]) => [
     ...lines.slice(0, MAX_LISTED).map((line) => `    ${printable(line)}`),

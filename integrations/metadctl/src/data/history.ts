@@ -134,7 +134,9 @@ async function undo(version: number, flags: UndoFlags, session: ManageSession): 
     });
   if (!flags.yes) await confirm(`Undo version ${version}?`, signal);
   const undoing = undoAsShown(client, version, flags.yes ? null : preview, how).catch((error: unknown) => {
-    throw how.overwrite && !flags.yes && statusOf(error) === 412 && !mayHaveApplied(error) ? conflict(CHANGED_MEANWHILE) : error;
+    throw how.overwrite && !flags.yes && statusOf(error) === 412 && !mayHaveApplied(error)
+      ? conflict(CHANGED_MEANWHILE)
+      : error;
   });
   const undone = await withAdvice(undoing);
   const all = joinWarnings(warnings, [undone]);

@@ -24,7 +24,12 @@ export function exposureCommand(): Command {
     )
     .sessionAction(async (session, reader: string, path: string, tenants: string[], flags: WriteFlags) => {
       for (const tenant of tenants) await expectTenant(tenant, session);
-      await change(reader, (paths) => ({ ...paths, [path]: [...(paths[path] ?? []), ...tenants] }), flags, session);
+      await change(
+        reader,
+        (paths) => ({ ...paths, [path]: [...(paths[path] ?? []), ...tenants] }),
+        flags,
+        session,
+      );
     });
   const confirm = writeCommand(
     'confirm',
@@ -67,7 +72,8 @@ function expectSome(reader: string, paths: ExposedPaths, path?: string): Exposed
 /** Refuses a tenant that nothing has, because it is probably misspelled. */
 async function expectTenant(tenant: string, { client, signal }: ManageSession): Promise<void> {
   if (tenant === '') throw usageError('a tenant must not be empty; data without a tenant needs no exposure');
-  if (tenant === EVERY_TENANT || (await client.hosts.page({ tenant, pageSize: 1, signal })).items.length > 0) return;
+  if (tenant === EVERY_TENANT || (await client.hosts.page({ tenant, pageSize: 1, signal })).items.length > 0)
+    return;
   for (const owners of [client.networks, client.profiles, client.leftovers])
     for await (const owner of owners.list({ signal })) if (owner.tenant === tenant) return;
   throw notFound(printable(`no host, profile or network has the tenant "${tenant}"; check its spelling`));

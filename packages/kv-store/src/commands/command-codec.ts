@@ -77,7 +77,10 @@ function encodeWrite(command: WriteCommand): Uint8Array {
   // A command that no node can read must not get into the log.
   readWrite(command, fields);
   const bytes = packPlain(fields, fieldsOffset(WRITE_FORMAT));
-  bytes[0] = Math.max(WRITE_FORMAT, WRITE_FORMATS[levelOfOperations(command.operations, command.preconditions)]);
+  bytes[0] = Math.max(
+    WRITE_FORMAT,
+    WRITE_FORMATS[levelOfOperations(command.operations, command.preconditions)],
+  );
   writeStamp(bytes, command);
   return bytes;
 }

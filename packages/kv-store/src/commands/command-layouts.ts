@@ -92,7 +92,18 @@ export const CORE_LAYOUTS: Layouts<Exclude<CodedCommand, VmCommand>> = {
 };
 
 const KIND = indexIn<ConditionKind>(
-  [...TREES, 'rules', 'host', 'range', 'network', 'hostData', 'profile', 'profileData', 'setting', 'exposure'],
+  [
+    ...TREES,
+    'rules',
+    'host',
+    'range',
+    'network',
+    'hostData',
+    'profile',
+    'profileData',
+    'setting',
+    'exposure',
+  ],
   'target of a precondition',
 );
 const VALUE_KIND = checked(

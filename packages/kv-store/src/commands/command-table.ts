@@ -20,8 +20,8 @@ import {
   NEXT_GRANTS_LEVEL,
   REATTACH_LEVEL,
   RENEWAL_LEVEL,
-  SKIPPED_VERSIONS_LEVEL,
   REVIEWED_UNDO_LEVEL,
+  SKIPPED_VERSIONS_LEVEL,
   TENANT_RULE_LEVEL,
   UNDO_LEVEL,
 } from './feature-level.ts';
@@ -118,7 +118,10 @@ export function levelOfFormat(format: number | undefined): number | undefined {
 }
 
 /** The highest level that any of the operations or conditions needs. */
-export function levelOfOperations(operations: Operations, conditions: readonly Precondition[] = []): WriteLevel {
+export function levelOfOperations(
+  operations: Operations,
+  conditions: readonly Precondition[] = [],
+): WriteLevel {
   if (operations[0] && 'reviewedAt' in operations[0]) return REVIEWED_UNDO_LEVEL;
   if (conditions.some(({ tree }) => tree === 'exposure')) return TENANT_RULE_LEVEL;
   let highest: WriteLevel = FIRST_FEATURE_LEVEL;

@@ -27,7 +27,16 @@ export function isChangeKind(kind: string): kind is ChangeKind {
  * A `setting` has the path `/NAME`, allows only `equals`, and is empty if it is not set.
  */
 export type ConditionKind =
-  TreeName | 'rules' | 'host' | 'range' | 'network' | 'hostData' | 'profile' | 'profileData' | 'setting' | 'exposure';
+  | TreeName
+  | 'rules'
+  | 'host'
+  | 'range'
+  | 'network'
+  | 'hostData'
+  | 'profile'
+  | 'profileData'
+  | 'setting'
+  | 'exposure';
 
 /**
  * One change of the state. Its paths are canonical and its content is checked before it is proposed. So applying it

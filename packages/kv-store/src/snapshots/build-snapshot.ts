@@ -38,6 +38,11 @@ export interface SnapshotPlan extends SnapshotOrigin {
    * @internal
    */
   readonly onFinding?: (finding: SalvageFinding) => void;
+  /**
+   * Whether a damaged row still has the name of a client or a range.
+   * @internal
+   */
+  readonly isReader?: (name: string) => boolean;
 }
 
 /**
@@ -119,7 +124,12 @@ function copyState(plan: SnapshotPlan, rest: () => void): void {
       const definitions = ownDefinitions(db, STATE_FORMAT, 'source');
       for (const [name, sql] of definitions) db.exec(keptOld.includes(name) ? `${sql}, WITHOUT ROWID` : sql);
       const tables = tablesOf(definitions);
-      if (salvages) namingFile(stateFile, () => salvageTables(db, tables, onFinding), SOURCE_FORMAT.advice);
+      if (salvages)
+        namingFile(
+          stateFile,
+          () => salvageTables(db, tables, onFinding, plan.isReader),
+          SOURCE_FORMAT.advice,
+        );
       else
         for (const name of tables)
           copyTable(db, name, () => {

@@ -9,6 +9,7 @@ import { resetChecksums, sumOfChecksums } from '../apply/checksums/checksum-faul
 import { checksumOf, defineFunctions } from '../apply/checksums/row-checksums.ts';
 import { encodeRules } from '../apply/tables/rule-table.ts';
 import { HOLD_SETTING } from '../commands/admin.ts';
+import { clientAt } from '../commands/client.ts';
 import { FORBID } from '../commands/grant.ts';
 import { StoreError } from '../files/store-error.ts';
 
@@ -44,6 +45,7 @@ export function salvageTables(
   db: Database.Database,
   tables: readonly string[],
   report: (finding: SalvageFinding) => void,
+  isReader: (name: string) => boolean = () => true,
 ): void {
   const copy = (table: string, condition: string) =>
     db.exec(`INSERT OR REPLACE INTO main.${table}
@@ -67,7 +69,9 @@ export function salvageTables(
     }
   }
   const sum = lost.reduce((total, { row }) => total + Number(row.checksum), sumOfChecksums(db, 'main'));
-  const replacements = lost.map(({ table, row }) => [table.name, replacementOf(table, row)] as const);
+  const replacements = lost.map(
+    ({ table, row }) => [table.name, replacementOf(table, row, isReader)] as const,
+  );
   const lacksRows = db.prepare('SELECT checksum_total FROM main.state').pluck().get() !== sum;
   if (lacksRows) report({ type: 'rowsMissing' });
   for (const [table, row] of replacements) if (row !== null) insert(db, table, row);
@@ -75,7 +79,8 @@ export function salvageTables(
   if (lost.some(({ table }) => /^(undo|kept)/.test(table.name))) db.exec('UPDATE main.undo SET expired = 1');
   if (lacksRows || lost.some(({ table, row }) => !NOT_SERVED.test(kindOf(table, row)))) {
     db.prepare(`INSERT OR IGNORE INTO main.settings (name, value)
-      SELECT ?, json_object('version', version, 'last_write', strftime('%FT%TZ', nullif(time, 0) / 1000, 'unixepoch'))
+      SELECT ?, json_object('version', version, 'last_write', strftime('%FT%TZ', nullif(time, 0) / 1000, 'unixepoch'),
+        'salvaged', json('true'))
       FROM main.state`).run(HOLD_SETTING);
     report({ type: 'held' });
   }
@@ -141,10 +146,13 @@ function kindOf({ name }: ChecksummedTable, row: Row): string {
  * Returns the row that takes the place of a lost one, or null for none. A grant is closed and not removed, because its
  * clients would otherwise read their whole mapping, or a wider range. Throws if the state cannot do without the row.
  */
-function replacementOf(table: ChecksummedTable, row: Row): Row | null {
+function replacementOf(table: ChecksummedTable, row: Row, isReader: (name: string) => boolean): Row | null {
   const kind = kindOf(table, row);
   const unknown = { ...row, version: 0, touched: 0 };
   const blank = { version: row.version, time: 0, author: '', bytes: 1, expired: 1 };
+  const reader = { rules: row.host, range: row.name, mapping: clientAt(String(row.path)) }[kind];
+  // A grant under a name that no request can spell would close nothing, and could never be removed.
+  if (reader !== undefined && !isReader(String(reader))) return null;
   if (kind === 'rules') return { ...unknown, rules: encodeRules(FORBID_ALL) };
   if (kind === 'range') return { ...unknown, value: JSON.stringify({ mapping: [], rules: FORBID_ALL }) };
   if (kind === 'mapping') return { ...unknown, hidden: 0, value: '/lost-in-salvage' };

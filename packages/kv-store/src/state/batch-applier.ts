@@ -1,6 +1,7 @@
 import type { Entry } from '@metad/raft-core';
 import type Database from 'better-sqlite3';
 import { ChecksumWriter } from '../apply/checksums/checksum-writer.ts';
+import { addSecondIndexes } from '../apply/checksums/second-indexes.ts';
 import { CommandApplier, type StateLimits } from '../apply/command-applier.ts';
 import type { AppliedBatch, Change, OwnerChanges } from '../apply/tables/change.ts';
 import {
@@ -14,7 +15,12 @@ import {
 import type { Command, WriteResult } from '../commands/command.ts';
 import { isSlowToDecode } from '../commands/command-codec.ts';
 import { WRITE_FORMAT } from '../commands/command-table.ts';
-import { REATTACH_LEVEL, ROW_CHECKSUMS_LEVEL, STANDALONE_LEVEL } from '../commands/feature-level.ts';
+import {
+  REATTACH_LEVEL,
+  ROW_CHECKSUMS_LEVEL,
+  SECOND_INDEXES_LEVEL,
+  STANDALONE_LEVEL,
+} from '../commands/feature-level.ts';
 import { VmApplier } from '../vm/vm-applier.ts';
 import { readCommand } from './entry-command.ts';
 import { checkSeal, DROP_SEAL, readPosition } from './position-seal.ts';
@@ -130,6 +136,8 @@ export class BatchApplier {
     if (this.#isSealed) this.#db.exec(DROP_SEAL);
     this.#savePosition.run(...encodePosition(position, this.#position));
     if (position.featureLevel >= ROW_CHECKSUMS_LEVEL && !this.#checksums.isEnabled) this.#checksums.enable();
+    if (position.featureLevel >= SECOND_INDEXES_LEVEL && this.#position.featureLevel < SECOND_INDEXES_LEVEL)
+      addSecondIndexes(this.#db);
     const { applied } = position;
     const batch = { applied, version: position.version, changes, ...(owners.length > 0 && { owners }) };
     return [position, { batch, results }];

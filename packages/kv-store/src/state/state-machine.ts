@@ -11,7 +11,7 @@ import {
 } from '@metad/raft-core';
 import type Database from 'better-sqlite3';
 import { findChecksumDamage } from '../apply/checksums/checksum-faults.ts';
-import { withoutRulesView } from '../apply/checksums/checksum-writer.ts';
+import { withoutIndexedViews } from '../apply/checksums/checksum-writer.ts';
 import { STATE_LIMITS, type StateLimits } from '../apply/command-applier.ts';
 import { LeaseRows } from '../apply/leases/lease-rows.ts';
 import { SettingsTable } from '../apply/settings/settings-table.ts';
@@ -374,7 +374,7 @@ export class StateMachine {
    * @internal
    */
   copyInto(file: string): void {
-    namingFile(file, () => withoutRulesView(this.#db, () => this.#db.prepare('VACUUM INTO ?').run(file)));
+    namingFile(file, () => withoutIndexedViews(this.#db, () => this.#db.prepare('VACUUM INTO ?').run(file)));
   }
 
   /** From now on a worker thread runs the checkpoints, and this thread waits neither for their syncs nor for a lock. */

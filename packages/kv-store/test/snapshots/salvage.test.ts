@@ -61,7 +61,11 @@ test('a lost value is left out, a lost grant is closed, and the copy needs a con
   const { to, types, hold } = salvaged(`UPDATE data SET value = 'wrong' WHERE path = '/key-2';
     UPDATE rules SET rules = '[]'; UPDATE mapping SET value = '/key-1' WHERE value = '/'`);
   expect(types).toEqual(['lost', 'lost', 'lost', 'held']);
-  expect(JSON.parse(hold ?? '')).toEqual({ version: expect.any(Number), last_write: '2023-11-14T22:13:20Z' });
+  expect(JSON.parse(hold ?? '')).toEqual({
+    version: expect.any(Number),
+    last_write: '2023-11-14T22:13:20Z',
+    salvaged: true,
+  });
   expect(
     lookInto(to, (view) => [
       view.leaves('data', '/'),

@@ -244,4 +244,6 @@ export interface UnconfirmedRestore {
   readonly version: number;
   /** The time of the last write in the backup, in ISO 8601. Null if the backup does not have it. */
   readonly last_write: string | null;
+  /** Set if the state is not a backup, but was salvaged with a loss of rows. */
+  readonly salvaged?: boolean | undefined;
 }

@@ -208,9 +208,17 @@ export class MetadManageClient {
    */
   async undo(
     version: number,
-    given: WriteOptions & { readonly overwrite?: boolean; readonly expose?: boolean; readonly reviewedAt?: number } = {},
+    given: WriteOptions & {
+      readonly overwrite?: boolean;
+      readonly expose?: boolean;
+      readonly reviewedAt?: number;
+    } = {},
   ): Promise<WriteResult> {
-    const { overwrite, expose, reviewedAt, ...options } = checkOptions(given, { overwrite: FLAG, expose: FLAG, reviewedAt: VERSION });
+    const { overwrite, expose, reviewedAt, ...options } = checkOptions(given, {
+      overwrite: FLAG,
+      expose: FLAG,
+      reviewedAt: VERSION,
+    });
     const body: UndoBody = { version, overwrite, expose, reviewedAt };
     return this.#calls.write({ method: 'POST', target: '/v1/undo', body }, options);
   }

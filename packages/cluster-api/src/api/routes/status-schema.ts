@@ -181,10 +181,10 @@ const TYPED = {
     "The data version of the last permanent erase whose data has also been purged from the node's files",
   ),
   unconfirmed_restore: z
-    .object({ version: COUNT, last_write: z.string().nullable() })
+    .object({ version: COUNT, last_write: z.string().nullable(), salvaged: z.boolean().optional() })
     .optional()
     .describe(
-      'The version of the restored backup, and the time of its last write. Present while the cluster serves no guest or gateway, because the restore is not confirmed',
+      'The version of the restored backup, and the time of its last write. Present while the cluster serves no guest or gateway, because the restore is not confirmed. With `salvaged`, they describe a salvaged state that has lost rows',
     ),
   old_data: z
     .array(z.string())

@@ -256,7 +256,7 @@ export class HttpThreadHandle {
         this.#takeSuspect(message);
         return;
       case 'readDamage':
-        this.#takeReadDamage(message);
+        this.#takeSuspect({ ...message, type: 'suspect', isCorrupt: true });
         return;
       case 'requestFailed':
         this.#service.onFailedRequest();
@@ -269,17 +269,16 @@ export class HttpThreadHandle {
     }
   }
 
+  /**
+   * A node that no other voter can repair keeps serving its intact rows, whether a request, a listener or a timer has found
+   * the damage. Its next consistency check reports it.
+   */
   #takeSuspect({ file, message, isCorrupt }: Extract<ToConsensus, { type: 'suspect' }>): void {
     const error = new StoreError(isCorrupt ? 'damaged' : 'io', message, { damagedFile: file });
     if (this.#pendingServe !== null) this.#pendingServe.failed(error);
-    else if (!this.#service.survives(error, file)) this.#fail(error);
-  }
-
-  /** A node that no other voter can repair keeps serving its intact rows. Its next consistency check reports the damage. */
-  #takeReadDamage({ file, message }: Extract<ToConsensus, { type: 'readDamage' }>): void {
-    const error = new StoreError('damaged', message, { damagedFile: file });
-    if (this.#pendingServe !== null) this.#pendingServe.failed(error);
-    else if (!this.#service.survives(error, file)) this.#service.onFailedRequest();
+    else if (this.#service.survives(error, file)) return;
+    else if (isCorrupt) this.#service.onFailedRequest();
+    else this.#fail(error);
   }
 
   #offeredCalls(): ConsensusCalls {

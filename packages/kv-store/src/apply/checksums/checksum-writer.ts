@@ -7,6 +7,7 @@ import {
   nextToMigrate,
 } from './checksum-columns.ts';
 import { checksumOf, createView, defineFunctions, permanentTables } from './row-checksums.ts';
+import { SECOND_INDEXES } from './second-indexes.ts';
 
 /** A step of the migration ends after this many rows or bytes, which is a few milliseconds of work. */
 const STEP = { rows: 1000, bytes: 1024 * 1024 };
@@ -140,7 +141,7 @@ export function withPlainTable<T>(db: Database.Database, name: string, action: (
   if (table === undefined) return action();
   db.exec(`DROP VIEW temp.${name}`);
   for (const event of ['update', 'delete']) db.exec(`DROP TRIGGER temp.${name}_${event}`);
-  const result = withoutRulesView(db, action);
+  const result = withoutIndexedViews(db, action);
   createView(db, table);
   createTriggers(db, table);
   // Rows without a checksum may have moved into a table that the migration has already passed.
@@ -148,15 +149,15 @@ export function withPlainTable<T>(db: Database.Database, name: string, action: (
   return result;
 }
 
-/** To vacuum, or to rename any table, SQLite looks up the table of `RULES_INDEX`. It fails if it finds the view instead. */
-export function withoutRulesView<T>(db: Database.Database, action: () => T): T {
-  const rules = permanentTables(db).find(({ name }) => name === 'rules');
-  if (rules === undefined || !hasChecksums(db)) return action();
-  db.exec('DROP VIEW temp.rules');
+/** To vacuum, or to rename any table, SQLite looks up the table of each second index. It fails if it finds a view instead. */
+export function withoutIndexedViews<T>(db: Database.Database, action: () => T): T {
+  const indexed = ['rules', ...Object.keys(SECOND_INDEXES)];
+  const tables = hasChecksums(db) ? permanentTables(db).filter(({ name }) => indexed.includes(name)) : [];
+  for (const { name } of tables) db.exec(`DROP VIEW temp.${name}`);
   try {
     return action();
   } finally {
-    createView(db, rules);
+    for (const table of tables) createView(db, table);
   }
 }
 

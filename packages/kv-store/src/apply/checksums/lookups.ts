@@ -1,6 +1,7 @@
 import type Database from 'better-sqlite3';
 import { columnsOf } from './checksum-columns.ts';
 import { damagedIndex, defineFunctions } from './row-checksums.ts';
+import { SECOND_INDEXES } from './second-indexes.ts';
 
 /*
  * A checksum cannot protect a row that a lookup fails to find. But a binary search that one damaged entry misleads ends
@@ -8,7 +9,8 @@ import { damagedIndex, defineFunctions } from './row-checksums.ts';
  * on both sides of a miss or a range. They do so in the same statement, in parts of a UNION ALL that return no rows.
  *
  * An entry is damaged if its key is wrong, or if it is out of order, because a damaged pointer in its page leads to
- * another intact entry. A page's number of entries and its pointers to other pages cannot be verified in this way.
+ * another intact entry. A page's number of entries and its pointers to other pages cannot be verified in this way:
+ * see second-indexes.ts.
  */
 
 /** The parameters of the lookups. The table `registry` needs `kind`. A range does not include `to`. */
@@ -41,7 +43,7 @@ export class Lookups {
 
   /** Run the statement with `get`, which skips the edges if the row exists. */
   one<Row>(select: string): Database.Statement<Key, Row> {
-    const edges = `coalesce(${this.#edgeBefore(':key')}, ${this.#edgeAfter(':key', ':key')})`;
+    const edges = `coalesce(${this.#edgeBefore(':key')}, ${this.#edgeAfter(':key', ':key')}, ${this.#hidden('BETWEEN :key AND :key')})`;
     return this.#db.prepare(`${this.#rows(select, '= :key')} UNION ALL ${this.#noRows(select, edges)}`);
   }
 
@@ -55,7 +57,10 @@ export class Lookups {
   ): (range: Range & Partial<Key>) => Row[] {
     const parts = [
       ...(withKey ? [this.#rows(select, '= :key')] : []),
-      this.#noRows(select, this.#edgeBefore(':from')),
+      this.#noRows(
+        select,
+        `coalesce(${this.#edgeBefore(':from')}, ${this.#hidden(`>= :from AND ${this.#name} < :to`, 'CAST(:limit AS INTEGER)')})`,
+      ),
       `SELECT * FROM (${this.#rows(select, `>= :from AND ${this.#name} < :to`)} ORDER BY ${this.#name})`,
       this.#noRows(select, this.#edgeAfter(':from', ':to')),
     ];
@@ -87,6 +92,15 @@ export class Lookups {
       select,
       `= (SELECT ${edges} ${this.#hasRowIds ? '' : 'FROM (SELECT NULL AS checksum)'})`,
     );
+  }
+
+  /** An expression that throws if the second index has more of these rows than the first, and is NULL otherwise. */
+  #hidden(comparison: string, limit = '1'): string {
+    const [, condition] = SECOND_INDEXES[this.#table] ?? [];
+    if (condition === undefined) return 'NULL';
+    const first = (where: string) =>
+      `(SELECT count(*) FROM (${this.#rows(`SELECT 1 FROM main.${this.#table} WHERE ${where}`, comparison)} LIMIT ${limit}))`;
+    return `iif(${first(`${condition} AND`)} > ${first('')}, damaged_index())`;
   }
 
   #edgeBefore(from: string): string {

@@ -4,6 +4,7 @@ import type { TreeName } from '../../commands/state-content.ts';
 import type { ConnectionOptions, FileFormat } from '../../files/database.ts';
 import { REBUILD_ADVICE } from '../../files/store-error.ts';
 import { addChecksumColumns, CHECKSUM_COLUMN, hasChecksums } from '../checksums/checksum-columns.ts';
+import { addSecondIndexes, hasSecondIndexes } from '../checksums/second-indexes.ts';
 
 // A table that can have large values needs row ids: see table-layout.ts. Row ids differ between nodes, so never read
 // one, and never depend on the order of a table scan. table-layout.test.ts compares the plans, results and rows of both
@@ -167,6 +168,7 @@ export const STATE_FORMAT: FileFormat = {
   },
   addColumns(model, db, schema) {
     if (hasChecksums(db, schema)) addChecksumColumns(model);
+    if (hasSecondIndexes(db, schema)) addSecondIndexes(model);
   },
 };
 

@@ -1,6 +1,5 @@
 import type Database from 'better-sqlite3';
 import { ownDefinitions } from '../../files/schema.ts';
-import { RULES_INDEX } from '../checksums/checksum-columns.ts';
 import { STATE_FORMAT } from './state-schema.ts';
 
 /*
@@ -34,7 +33,7 @@ export function convertLayout(db: Database.Database): void {
     .pluck();
   for (const [name, sql] of ownDefinitions(db, STATE_FORMAT)) {
     // The index was dropped with its table.
-    if (name === RULES_INDEX && old.includes('rules')) db.exec(sql);
+    if (old.includes(/^(\w+)_by_(?:host|key)$/.exec(name)?.[1] ?? '')) db.exec(sql);
     if (!old.includes(name)) continue;
     db.exec(`ALTER TABLE ${name} RENAME TO unconverted; ${sql}`);
     db.exec(`INSERT INTO ${name} SELECT ${columnsOf.get(name)} FROM unconverted; DROP TABLE unconverted`);

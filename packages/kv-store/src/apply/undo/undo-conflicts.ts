@@ -2,7 +2,15 @@ import type Database from 'better-sqlite3';
 import type { ChangeKind, Refusal, UndoCommand, WriteCommand } from '../../commands/command.ts';
 import { NEXT_GRANTS_LEVEL } from '../../commands/feature-level.ts';
 import { ALLOW, type Grant, targetsOf } from '../../commands/grant.ts';
-import { canonicalPath, isAtOrBelow, joinPath, parentOf, ROOT, rangeBelow, segmentsOf } from '../../commands/path.ts';
+import {
+  canonicalPath,
+  isAtOrBelow,
+  joinPath,
+  parentOf,
+  ROOT,
+  rangeBelow,
+  segmentsOf,
+} from '../../commands/path.ts';
 import type { AccessRule, TreeName } from '../../commands/state-content.ts';
 import type { Version } from '../../commands/version.ts';
 import type { VmFeatures } from '../boundary/vm-features.ts';
@@ -66,8 +74,8 @@ export class UndoConflicts {
     const refusal = this.#vm.checkUndo(undo, write, before);
     if (refusal !== null) return refusal;
     const changed = overwrites
- ? this.#findUnreviewed(undo, before)
- : this.#findLaterChange({ version, floor: before.versionFloor });
+      ? this.#findUnreviewed(undo, before)
+      : this.#findLaterChange({ version, floor: before.versionFloor });
     if (changed !== null) return { type: 'undoRefused', obstacle: { type: 'overwrites', ...changed } };
     const host = exposes ? null : this.#findExposed(version, before.featureLevel);
     if (host !== null) return { type: 'undoRefused', obstacle: { type: 'exposes', host } };
@@ -237,7 +245,9 @@ function prepareStatements(db: Database.Database) {
       `SELECT 1 ${kept} AND name >= ? AND name < ? AND before IS NOT NULL LIMIT 1`,
     ),
     changesAfter: db
-      .prepare<[version: number], string | null>('SELECT changes FROM history WHERE version > ? ORDER BY version')
+      .prepare<[version: number], string | null>(
+        'SELECT changes FROM history WHERE version > ? ORDER BY version',
+      )
       .pluck(),
     changedRules: db
       .prepare<[version: number], string>(

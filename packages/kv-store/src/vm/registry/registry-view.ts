@@ -179,6 +179,11 @@ export class RegistryView {
     return host !== undefined && this.host(host)?.isRegistered ? host : client;
   }
 
+  /** Call it for a client whose mapping and rules were not found. Throws a StoreError if damage has hidden them. */
+  verifyNoGrant(client: string): void {
+    this.#statements.hiddenGrant.get({ client });
+  }
+
   /** Those of a host's profiles whose boot files it gets. */
   servedProfiles(host: string, profiles: readonly string[] | undefined): readonly string[] | undefined {
     return profiles?.length && this.hasTenants() ? this.tenants().servedProfiles(host, profiles) : profiles;
@@ -354,6 +359,10 @@ function prepareStatements(db: Database.Database) {
          ORDER BY name`,
       )
       .raw(),
+    hiddenGrant: db.prepare<{ client: string }>(
+      `SELECT damaged_index() FROM main.registry WHERE kind = 'unnamed' AND name = :client
+         AND NOT EXISTS (SELECT 1 FROM main.mapping WHERE path = '/' || :client)`,
+    ),
     files: filesIn('registry'),
     unverifiedFiles: filesIn('main.registry'),
     // `cloud-init` may be a key of the mapping, or a group of keys. At most one key on the way to the id is not hidden.

@@ -74,7 +74,8 @@ export class RegistryUndo {
     if (conflict !== null) return conflict;
     const changed = records.find((kept) =>
       overwrites
-        ? kept.before === null && (this.#stored.row(kept.kind, kept.name)?.touched ?? 0) > (reviewedAt ?? Infinity)
+        ? kept.before === null &&
+          (this.#stored.row(kept.kind, kept.name)?.touched ?? 0) > (reviewedAt ?? Infinity)
         : this.#hasChanged(kept, version),
     );
     return changed === undefined ? null : { type: 'overwrites', kind: changed.kind, name: changed.name };

@@ -5,7 +5,7 @@ import Database from 'better-sqlite3';
 import { expect, onTestFinished, test } from 'vitest';
 import { isLong, SEED } from '../../../../../test/runner/effort.ts';
 import { prepareVerifiedReads } from '../../../src/apply/checksums/row-checksums.ts';
-import { ROW_CHECKSUMS_LEVEL } from '../../../src/commands/feature-level.ts';
+import { ROW_CHECKSUMS_LEVEL, SECOND_INDEXES_LEVEL } from '../../../src/commands/feature-level.ts';
 import { namingFile, StoreError } from '../../../src/files/store-error.ts';
 import { StateMachine } from '../../../src/state/state-machine.ts';
 import { StateView } from '../../../src/state/state-view.ts';
@@ -20,10 +20,10 @@ const LONG = 'k'.repeat(300);
 const HOSTS = Array.from({ length: 10 }, (_, i) => ({ name: `web-${i}`, client: `10.0.0.${i + 1}` }));
 const leavesAt = (path: string) => ['a', LONG, 'z'].map((key) => [`${path}/${key}`, '/site'] as const);
 
-function sampleState(): string {
+function sampleState(level = ROW_CHECKSUMS_LEVEL): string {
   const file = join(temporaryDirectory(), 'state.db');
   const state = StateMachine.open(file);
-  applyCommands(state, { type: 'setFeatureLevel', level: ROW_CHECKSUMS_LEVEL });
+  applyCommands(state, { type: 'setFeatureLevel', level });
   for (const { name, client } of HOSTS) {
     const parts = { addresses: [client], mapping: leavesAt(''), files: [['user-data', 'YQ==']] } as const;
     applyCommands(
@@ -72,8 +72,8 @@ const READS: Record<string, Read[]> = {
   ],
 };
 
-/** The offsets in the file of a tree's keys and cell pointers. Lookups cannot verify a page's header or its children. */
-function bytesOf(db: Database.Database, bytes: Buffer, tree: string): number[] {
+/** The offsets in the file of a tree's keys and cell pointers. With `isLinks`, those of its pages' headers and children. */
+function bytesOf(db: Database.Database, bytes: Buffer, tree: string, isLinks = false): number[] {
   const pages = db.prepare<[string], [number, string, number]>(
     'SELECT pageno, pagetype, ncell FROM dbstat WHERE name = ?',
   );
@@ -88,7 +88,7 @@ function bytesOf(db: Database.Database, bytes: Buffer, tree: string): number[] {
       const isUsed = (at: number) => (at >= header && at < header + 2 * cells) || at >= Math.min(...pointers);
       const isPadding = (at: number) => bytes.toString('latin1', start + at - 1, start + at + 2) === 'kkk';
       return [...Array(PAGE_BYTES).keys()]
-        .filter((at) => isUsed(at) && !isChild(at) && !isPadding(at))
+        .filter((at) => (isLinks ? at < header || isChild(at) : isUsed(at) && !isChild(at) && !isPadding(at)))
         .map((at) => start + at);
     });
 }
@@ -99,47 +99,53 @@ test.for([
   ['settings', 'sqlite_autoindex_settings_1'],
   ['mapping', 'mapping'],
   ['data', 'data', 'in the old layout'],
-] as const)(`no lookup in %s misses a row after a flip in %s, seed ${SEED}`, ([table, tree, isOld]) => {
-  const file = sampleState();
-  if (isOld) giveOldLayout(file);
-  const [bytes, handle, db] = [
-    readFileSync(file),
-    openSync(file, 'r+'),
-    new Database(file, { readonly: true }),
-  ];
-  onTestFinished(() => {
-    db.close();
-    closeSync(handle);
-  });
-  prepareVerifiedReads(db)();
-  const view = new StateView(db, () => true);
-  const readAll = () =>
-    (READS[table] ?? []).map((read) => {
-      try {
-        return namingFile(file, () => read(view));
-      } catch (error) {
-        if (error instanceof StoreError && error.code === 'damaged') return 'refused';
-        throw error;
-      }
+  ['registry', 'sqlite_autoindex_registry_1', 'in the links'],
+  ['settings', 'sqlite_autoindex_settings_1', 'in the links'],
+] as const)(
+  `no lookup in %s misses a row after a flip in %s, seed ${SEED}, case %#`,
+  ([table, tree, where]) => {
+    const isLinks = where === 'in the links';
+    const file = sampleState(isLinks ? SECOND_INDEXES_LEVEL : undefined);
+    if (where === 'in the old layout') giveOldLayout(file);
+    const [bytes, handle, db] = [
+      readFileSync(file),
+      openSync(file, 'r+'),
+      new Database(file, { readonly: true }),
+    ];
+    onTestFinished(() => {
+      db.close();
+      closeSync(handle);
     });
-  const [right, offsets, below] = [readAll(), bytesOf(db, bytes, tree), seeded(SEED)];
-  expect(right.filter((one) => !one || one === 'refused')).toEqual([]);
-  const wrong: string[] = [];
-  let refusals = 0;
-  for (let round = 0; round < (isLong ? 8 * offsets.length : 300); round += 1) {
-    const flip = isLong ? round : below(8 * offsets.length);
-    const [at = 0, bit] = [offsets[flip >> 3], flip & 7];
-    writeSync(handle, Buffer.of(bytes.readUInt8(at) ^ (1 << bit)), 0, 1, at);
-    db.pragma('shrink_memory');
-    const found = readAll();
-    refusals += Number(found.includes('refused'));
-    if (found.some((one, i) => one !== 'refused' && !isDeepStrictEqual(one, right[i])))
-      wrong.push(`bit ${bit} of byte ${at % PAGE_BYTES} of page ${Math.floor(at / PAGE_BYTES) + 1}`);
-    writeSync(handle, bytes, at, 1, at);
-  }
-  expect(wrong).toEqual([]);
-  expect(refusals).toBeGreaterThan(50);
-});
+    prepareVerifiedReads(db)();
+    const view = new StateView(db, () => true);
+    const readAll = () =>
+      (READS[table] ?? []).map((read) => {
+        try {
+          return namingFile(file, () => read(view));
+        } catch (error) {
+          if (error instanceof StoreError && error.code === 'damaged') return 'refused';
+          throw error;
+        }
+      });
+    const [right, offsets, below] = [readAll(), bytesOf(db, bytes, tree, isLinks), seeded(SEED)];
+    expect(right.filter((one) => !one || one === 'refused')).toEqual([]);
+    const wrong: string[] = [];
+    let refusals = 0;
+    for (let round = 0; round < (isLong || isLinks ? 8 * offsets.length : 300); round += 1) {
+      const flip = isLong || isLinks ? round : below(8 * offsets.length);
+      const [at = 0, bit] = [offsets[flip >> 3], flip & 7];
+      writeSync(handle, Buffer.of(bytes.readUInt8(at) ^ (1 << bit)), 0, 1, at);
+      db.pragma('shrink_memory');
+      const found = readAll();
+      refusals += Number(found.includes('refused'));
+      if (found.some((one, i) => one !== 'refused' && !isDeepStrictEqual(one, right[i])))
+        wrong.push(`bit ${bit} of byte ${at % PAGE_BYTES} of page ${Math.floor(at / PAGE_BYTES) + 1}`);
+      writeSync(handle, bytes, at, 1, at);
+    }
+    expect(wrong).toEqual([]);
+    expect(refusals).toBeGreaterThan(isLinks ? 10 : 50);
+  },
+);
 
 test('a damaged value does not affect the lookups beside it', () => {
   const file = sampleState();

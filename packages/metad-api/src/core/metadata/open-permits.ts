@@ -3,6 +3,7 @@ import { networkNameOf } from '@metad/kv-store/internal';
 import { type CompactSet, itemsOf, withItem, withoutItem } from '../compact-set.ts';
 import { clusterTimeOf } from '../replica.ts';
 import { scheduler } from '../scheduler.ts';
+import { unlessDamaged } from '../unless-damaged.ts';
 import type { Client } from '../view/client.ts';
 import type { Clock } from '../wait/deadlines.ts';
 import type { Permit, PermitHolder, PermitParts, Permits } from './permits.ts';
@@ -141,7 +142,8 @@ export class OpenPermits {
       checks += 1;
       if (checks > MAX_CHECKS_PER_TASK) break;
       this.#toRecheck.delete(permit);
-      const end = this.#parts.permits.findEnd(permit);
+      const end = unlessDamaged(() => this.#parts.permits.findEnd(permit));
+      if (end === undefined) continue;
       if (end === null) this.#watchExpiry(permit);
       else {
         const { holder } = permit;

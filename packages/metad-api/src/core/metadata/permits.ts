@@ -135,11 +135,12 @@ export class Permits {
   }
 
   #recheck(permit: Permit, version: Version): void {
-    permit.checkedEpoch = this.#epoch;
     permit.end = this.#findNewOwner(permit);
     if (permit.end !== null) return;
-    permit.validAt = version;
     this.#parts.sessions?.recheck(permit);
+    // Only now, because a damaged row makes the checks throw, and must do so again before anything is sent.
+    permit.checkedEpoch = this.#epoch;
+    permit.validAt = version;
   }
 
   #findNewOwner(permit: Permit): PermitEnd | null {

@@ -9,7 +9,7 @@ import type { Clock } from '../../core/wait/deadlines.ts';
 export const CONFIRM_RESTORE = { type: 'setSettings', settings: [[HOLD_SETTING, '']] } as const;
 
 export const UNCONFIRMED_RESTORE = unavailable(
-  'this cluster was restored from a backup, and serves no guest or gateway until an admin runs metadctl confirm-restore',
+  'this cluster was restored from a backup or salvaged, and serves no guest or gateway until an admin runs metadctl confirm-restore',
 );
 
 const RETRY_MS = 500;

@@ -152,12 +152,25 @@ class AfterValues {
 /** Renders one version of the history. Returns null if all its values are the same before and after. */
 function* entryDocument(
   view: StateView,
-  { version, time, author, changes, isUndoable, undid }: HistoryEntry & { readonly undid: Version | undefined },
+  {
+    version,
+    time,
+    author,
+    changes,
+    isUndoable,
+    undid,
+  }: HistoryEntry & { readonly undid: Version | undefined },
   { records, branches, namesOwners }: HistoryQuery,
   values: AfterValues,
   meter: StepMeter,
 ): Steps<Document | null> {
-  const head = { version, time: new Date(time).toISOString(), author, undo: isUndoable, ...(undid && { undid }) };
+  const head = {
+    version,
+    time: new Date(time).toISOString(),
+    author,
+    undo: isUndoable,
+    ...(undid && { undid }),
+  };
   if (changes === null) {
     values.skip(version);
     const within = isUndoable ? changedBranches(view, version, branches) : [];

@@ -24,7 +24,11 @@ export const HOST_GRANTS: GrantSources = {
   derivedKeyOf: (view, client) => profileKeyOf(view.registry().profilesOf(client)),
   hasDerivedKeys: (view) => view.registry().names('user', { limit: 1 }).length > 0,
   fenceOf,
-  findRange: (view, client) => findRange(view.registry(), client),
+  findRange(view, client) {
+    const range = findRange(view.registry(), client);
+    if (range !== null) view.registry().verifyNoGrant(client);
+    return range;
+  },
 };
 
 /** Returns the key at which a host reads the data of its profiles, as layers. */

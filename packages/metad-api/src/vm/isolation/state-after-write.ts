@@ -1,5 +1,12 @@
-import { type Grant, isMacClient, networkNameOf, type StateView } from '@metad/kv-store/internal';
+import {
+  DEFAULT_NETWORK,
+  type Grant,
+  isMacClient,
+  networkNameOf,
+  type StateView,
+} from '@metad/kv-store/internal';
 import type { AccessChange, HostAccess } from '@metad/kv-store/internal/vm';
+import { hostShownBy } from '@metad/kv-store/internal/vm/host-model';
 import ipaddr from 'ipaddr.js';
 import { addressOf, inNetwork } from '../../core/http/client-name.ts';
 import { findRange } from '../ranges/find-range.ts';
@@ -16,6 +23,8 @@ export class StateAfterWrite {
   readonly #grants = new Map<string, Grant | null>();
   /** The changed hosts as they were before the write, by each of their addresses. */
   readonly #formerOwners = new Map<string, HostAccess>();
+  /** The hosts that the key `node` of a changed mapping creates, if they do not exist. No change lists them. */
+  readonly #mapped = new Set<string | null>();
   readonly #changesRanges: boolean;
   #hasRanges: boolean | undefined;
 
@@ -23,6 +32,7 @@ export class StateAfterWrite {
     this.#changesRanges = changes.some(({ type }) => type === 'range');
     for (const change of changes) {
       if (change.type === 'range') this.#grants.set(change.name, change.after);
+      if (change.type === 'client' && !change.name.includes('@')) this.#mapped.add(hostShownBy(change.after));
       if (change.type !== 'host') continue;
       const { name, before, after } = change;
       this.#hosts.set(name, after);
@@ -31,7 +41,8 @@ export class StateAfterWrite {
   }
 
   host(view: StateView, name: string): Owner | null {
-    return (this.#hosts.has(name) ? this.#hosts.get(name) : view.registry().host(name)) ?? null;
+    const host = this.#hosts.has(name) ? this.#hosts.get(name) : view.registry().host(name);
+    return host ?? (this.#mapped.has(name) ? { networks: [DEFAULT_NETWORK], tenant: '' } : null);
   }
 
   /** The registered host that had an address before, if the write has changed that host. */

@@ -1,5 +1,6 @@
 import type { Change, Version } from '@metad/kv-store';
 import { networkNameOf, type StateView } from '@metad/kv-store/internal';
+import { unlessDamaged } from '../../core/unless-damaged.ts';
 import type { Client } from '../../core/view/client.ts';
 import { followsRanges } from '../../core/view/entitlements.ts';
 import type { ChangeFeed } from '../../core/wait/change-feed.ts';
@@ -221,7 +222,7 @@ export class RequestLog {
       const records = change.hosts.flatMap((client) => this.#records.get(client) ?? []);
       for (const record of records) record.epoch = -1;
       if (change.type === 'owner' && records.length > 0)
-        this.#feed.read((view) => this.#followOwners(view, records, change.version));
+        unlessDamaged(() => this.#feed.read((view) => this.#followOwners(view, records, change.version)));
     }
   }
 

@@ -1,6 +1,6 @@
-import { isUndo, TENANT_RULE_LEVEL } from '@metad/kv-store/internal';
-import { NO_EXPOSURES_YET } from '../../client/vm/managed-exposures.ts';
+import { isReadDamage, isUndo, TENANT_RULE_LEVEL } from '@metad/kv-store/internal';
 import { type AccessChange, dataPathOfCondition } from '@metad/kv-store/internal/vm';
+import { NO_EXPOSURES_YET } from '../../client/vm/managed-exposures.ts';
 import { atItem, type Checked, ok, type Problem, refuse } from '../../core/http/problem.ts';
 import type { Warning } from '../../core/http/warning-list.ts';
 import type { HostWrites } from '../../core/manage/base/host-writes.ts';
@@ -86,9 +86,18 @@ async function reviewWrite(write: WriteToReview, parts: ReviewParts): Promise<Ch
   return ok({
     operations: isExposing && !isUndo(reviewed) ? [...reviewed, { type: 'exposeGrants' }] : reviewed,
     async review(outcome) {
-      const access =
-        outcome?.type === 'applied' ? await readAccessChanges(outcome, parts) : (outcome?.access ?? []);
-      return await collectWarnings({ ...write, access, warnings, bootChanges }, parts);
+      try {
+        const access =
+          outcome?.type === 'applied' ? await readAccessChanges(outcome, parts) : (outcome?.access ?? []);
+        return await collectWarnings({ ...write, access, warnings, bootChanges }, parts);
+      } catch (error) {
+        // The write is applied, so its response must not say that it has failed.
+        if (!isReadDamage(error)) throw error;
+        return [
+          ...warnings,
+          'a row is damaged, so metad could not check this write; run metadctl check data',
+        ];
+      }
     },
   });
 }

@@ -183,6 +183,7 @@ describe('behind a proxy', () => {
     ];
     for (const sent of requests) expect([sent, await node.secret(sent)]).toEqual([sent, 404]);
     expect(onUnidentified).toHaveBeenCalledTimes(requests.length);
+    expect(await node.secret(viaProxy('red', `${ADDRESS},`))).toBe(403);
   });
 
   test("a missing header gives neither the default network's data nor the proxy's", async () => {
@@ -218,11 +219,23 @@ describe('behind a proxy', () => {
     for (const name of ['red', 'blue']) await node.hold('/self?wait=true', viaProxy(name));
     expect(await node.secret(viaProxy('red'), '?wait=true')).toBe(429);
     const { ofConnection, ofRequest } = node.apps.claimants;
-    expect(ofConnection(ADDRESS, 'red')).toMatchObject({ name: '10.0.0.5@red', rank: 'client' });
-    expect(ofConnection(PROXY, 'red')).toMatchObject({ name: '192.0.2.1@red', rank: 'stranger' });
+    expect(ofConnection(ADDRESS, 'red')).toEqual({
+      name: '10.0.0.5@red',
+      rank: 'client',
+      sharesConnection: false,
+    });
+    expect(ofConnection(PROXY, 'red')).toEqual({
+      name: '192.0.2.1@red',
+      rank: 'stranger',
+      sharesConnection: false,
+    });
     expect(ofRequest(requestOf('/', viaProxy('red', '1:2:3:4::5'))).name).toBe('1:2:3:4@red');
     await node.write('PUT', '/v1/ranges/1:2::/32@red', { mapping: { site: '/site' } });
-    expect(ofConnection('1:2:3:4::5', 'red')).toMatchObject({ name: '1:2:3:4@red', rank: 'client' });
+    expect(ofConnection('1:2:3:4::5', 'red')).toEqual({
+      name: '1:2:3:4@red',
+      rank: 'client',
+      sharesConnection: false,
+    });
   });
 
   test('tokens and /v1/sessions know the network', async () => {

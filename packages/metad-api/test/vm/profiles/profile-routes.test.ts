@@ -1,3 +1,4 @@
+import { TENANT_RULE_LEVEL } from '@metad/kv-store/internal';
 import { expect, test } from 'vitest';
 import { hostNode } from '../../support/host-calls.ts';
 
@@ -131,6 +132,21 @@ test('a key that an undo brings back is hidden, and blocks no write', async () =
   await must('POST /v1/undo', { version, overwrite: true });
   await must(`PUT ${HOST}/addresses/10.0.0.2`);
   expect(await json('/self/profile/ntp')).toBe('one');
+});
+
+test('an undo does not serve a profile whose name has passed to another tenant', async () => {
+  const { node, must, guest } = await twoProfiles({ tenant: 'shop' });
+  node.replica.applyAll([{ type: 'setFeatureLevel', level: TENANT_RULE_LEVEL }]);
+  const { version } = await must(`DELETE ${HOST}`);
+  await must(`DELETE ${WEB}`);
+  await must(`PUT ${WEB}`, {
+    tenant: 'bank',
+    cloudInit: { 'user-data': config('bank: 1') },
+    data: { pin: '1' },
+  });
+  await must('POST /v1/undo', { version, expose: true });
+  expect([await guest('/self/profile/ntp'), await guest('/self/profile/pin')]).toEqual(['"one"', 404]);
+  expect(await guest('/latest/user-data')).toBe(config('base: 1'));
 });
 
 test('a profile does not hide from the agent that its rules lock it out', async () => {

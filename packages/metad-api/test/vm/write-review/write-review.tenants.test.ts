@@ -35,6 +35,8 @@ describe.for([TENANT_DATA_LEVEL, TENANT_RULE_LEVEL])('at feature level %i', (lev
     ['patch', APP, { rules: [allow('/nodes/*/key')] }],
     ['patch', APP, { rules: [allow('/'), forbid('/nodes')] }],
     ['patch', APP, { profiles: ['common', 'base'] }],
+    ['patch', APP, { rules: [allow('/profiles/*/app')] }],
+    ['put', '/v1/hosts/plain', { addresses: ['10.0.0.4'], mapping: { a: '/profiles/base/app' } }],
     ['patch', APP, { macs: ['52:54:00:00:00:01@red'] }],
     ['put', `${APP}/addresses/10.0.0.3@red`, {}],
     ['put', '/v1/rule', { '10.0.0.3': [allow('/profiles/base')] }],

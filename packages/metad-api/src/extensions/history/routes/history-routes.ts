@@ -74,7 +74,10 @@ export const entrySchema = (records: HistoryRecords) =>
       time: z.iso.datetime(),
       author: z.string(),
       undo: z.boolean(),
-      undid: z.int().optional().describe('The version that this one has undone. Only the last 1000 undos have it'),
+      undid: z
+        .int()
+        .optional()
+        .describe('The version that this one has undone. Only the last 1000 undos have it'),
       changed: z.array(CHANGE).nullable(),
       trimmed: z
         .boolean()
@@ -226,7 +229,11 @@ const UNDO = z.strictObject(
     version: z.int().positive(),
     overwrite: z.boolean().default(false),
     expose: z.boolean().default(false),
-    reviewedAt: z.int().positive().optional().describe('Limits `overwrite` to the changes up to this version, such as that of a preview'),
+    reviewedAt: z
+      .int()
+      .positive()
+      .optional()
+      .describe('Limits `overwrite` to the changes up to this version, such as that of a preview'),
   } satisfies ShapeOf<UndoBody>,
   { error: ({ code }) => (code === 'invalid_type' ? 'expected {"version": VERSION}' : undefined) },
 );

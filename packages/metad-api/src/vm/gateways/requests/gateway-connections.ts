@@ -3,6 +3,7 @@ import { Groups } from '../../../core/compact-set.ts';
 import type { BudgetAccount } from '../../../core/http/budget.ts';
 import { markAsGateway } from '../../../core/http/connection-key.ts';
 import { type Checked, ok } from '../../../core/http/problem.ts';
+import { unlessDamaged } from '../../../core/unless-damaged.ts';
 import type { ChangeFeed } from '../../../core/wait/change-feed.ts';
 import type { Clock } from '../../../core/wait/deadlines.ts';
 import type { Gateways } from '../../records/gateways.ts';
@@ -59,7 +60,7 @@ export class GatewayConnections {
 
   #closeInvalid(): void {
     for (const fingerprint of this.#open.keys())
-      if (this.#parts.gateways.check(fingerprint).type === 'problem')
+      if (unlessDamaged(() => this.#parts.gateways.check(fingerprint))?.type !== 'ok')
         for (const socket of this.#open.get(fingerprint)) socket.destroy();
   }
 }

@@ -1,5 +1,6 @@
 import type { ApiRequest, EventSink } from '../../../core/http/api-request.ts';
 import type { Freshness } from '../../../core/read/freshness.ts';
+import { unlessDamaged } from '../../../core/unless-damaged.ts';
 import type { ChangeFeed } from '../../../core/wait/change-feed.ts';
 import type { Clock } from '../../../core/wait/deadlines.ts';
 import type { GatewayAccess } from '../../records/gateway-access.ts';
@@ -163,8 +164,8 @@ export class GatewayHeartbeats {
 
   /** Closes the stream if its key is no longer valid. */
   #keyOf({ fingerprint, sink }: Listener): GatewayAccess | null {
-    const key = this.#parts.gateways.check(fingerprint);
-    if (key.type === 'ok') return key.value;
+    const key = unlessDamaged(() => this.#parts.gateways.check(fingerprint));
+    if (key?.type === 'ok') return key.value;
     sink.destroy();
     return null;
   }

@@ -1,0 +1,31 @@
+import type Database from 'better-sqlite3';
+
+/*
+ * A flipped bit in a page's number of entries, or in its pointer to another page, hides intact entries of an index. A
+ * hidden range, tenant or session mode would widen access. So from `SECOND_INDEXES_LEVEL` on, these rows are in a second
+ * index, and `Lookups` compares the two. The data has none, because that would store each path a third time.
+ */
+
+/** The rows of each table that the index has. SQLite uses the index only for queries that repeat the condition. */
+export const SECOND_INDEXES: { readonly [table: string]: readonly [key: string, condition: string] } = {
+  registry: [
+    'kind, name',
+    "kind IN ('address', 'file', 'host', 'network', 'profile', 'range', 'session', 'tenant', 'tenants', 'unnamed')",
+  ],
+  settings: ['name', "name <> ''"],
+};
+
+export function addSecondIndexes(db: Database.Database): void {
+  for (const [table, [key, condition]] of Object.entries(SECOND_INDEXES))
+    db.exec(`CREATE INDEX IF NOT EXISTS main.${table}_by_key ON ${table} (${key}) WHERE ${condition}`);
+}
+
+export function hasSecondIndexes(db: Database.Database, schema = 'main'): boolean {
+  return (
+    db
+      .prepare(
+        `SELECT 1 FROM ${schema}.sqlite_schema WHERE name GLOB '*_by_key' AND tbl_name IN ('registry', 'settings')`,
+      )
+      .get() !== undefined
+  );
+}
