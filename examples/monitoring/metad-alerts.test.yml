@@ -394,7 +394,7 @@ tests:
             exp_annotations:
               summary: 1001 hosts, or addresses without a host, are refused in the network red of metad
               action: Run metadctl check health to see the most common reason, and metadctl history to see the latest changes.
-              page: docs/operations/incidents.md#guests-are-locked-out
+              page: docs/operations/vm-operations.md#guests-are-locked-out
 
   - name: hosts fail to apply a change for ten minutes, and those of another network recover soon
     interval: 1m
@@ -431,7 +431,7 @@ tests:
             exp_annotations:
               summary: 3 hosts in the network red of metad could not apply a change
               action: Run metadctl check health to see which step of metad-agent failed. The console lists the hosts, and their agents' logs have the error.
-              page: docs/operations/incidents.md#guests-fail-to-apply-a-change
+              page: docs/operations/vm-operations.md#guests-fail-to-apply-a-change
 
   - name: gateways have problems while a node restarts, and one node alone raises no alert
     interval: 1m

@@ -40,7 +40,7 @@ groups:
         annotations:
           summary: "{{ $value }} hosts, or addresses without a host, are refused in the network {{ $labels.network }} of {{ $labels.job }}"
           action: Run metadctl check health to see the most common reason, and metadctl history to see the latest changes.
-          page: docs/operations/incidents.md#guests-are-locked-out
+          page: docs/operations/vm-operations.md#guests-are-locked-out
 
       - alert: MetadGuestsFailed
         # An agent tries again by itself, so a short failure raises no alert.
@@ -50,7 +50,7 @@ groups:
         annotations:
           summary: "{{ $value }} {{ $labels.unit }} in the network {{ $labels.network }} of {{ $labels.job }} could not apply a change"
           action: Run metadctl check health to see which step of metad-agent failed. The console lists the hosts, and their agents' logs have the error.
-          page: docs/operations/incidents.md#guests-fail-to-apply-a-change
+          page: docs/operations/vm-operations.md#guests-fail-to-apply-a-change
 
       - alert: MetadGatewaySilent
         # Each node reports the gateways of all members, after 20 seconds of silence. All nodes that can tell must agree.
@@ -264,7 +264,7 @@ groups:
         annotations:
           summary: "The clock of {{ $labels.instance }} is off by {{ $value | humanizeDuration }}"
           action: Repair NTP on this machine.
-          page: docs/operations/clocks.md
+          page: docs/operations/incidents.md#wrong-clocks
 
       - alert: MetadRequestsFail
         # 429: a client takes too much. 500: a fault. 503: no leader, or a limit is reached. 507: a disk or the state is full.

@@ -29,7 +29,6 @@ const RELEASED_LINKS = [
     'backup-and-restore.md#watch-it',
     'certificates.md#ca-rotation',
     'certificates.md#renew-them',
-    'clocks.md',
     'damage.md#when-nodes-compare',
     'drives.md#a-new-mac-address-or-uuid',
     'enrollment.md#a-new-nic',

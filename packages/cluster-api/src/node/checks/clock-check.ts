@@ -102,7 +102,7 @@ export class ClockCheck {
     const jumpSeconds = Math.round((now - expected) / 1000);
     if (Math.abs(jumpSeconds) < JUMP_SECONDS) return;
     const jump = `${jumpSeconds > 0 ? 'forward' : 'back'} by ${Math.abs(jumpSeconds)} seconds`;
-    const message = `the cluster's time went ${jump}, to follow the voters' clocks: see docs/operations/clocks.md`;
+    const message = `the cluster's time went ${jump}, to follow the voters' clocks: see "Wrong clocks" in docs/operations/incidents.md`;
     this.#options.logger.warn({ jumpSeconds }, message);
   }
 }
