@@ -59,7 +59,7 @@ test('a small write', async () => {
 test('a registration with 12 values', async () => {
   const { node, expectCosts } = await fleet();
   const register = () => node.write('PUT', '/v1/hosts/host-3', hostOf(3));
-  await expectCosts(register, { ...ONE_PROPOSAL, reads: 8, applies: 23 });
+  await expectCosts(register, { ...ONE_PROPOSAL, reads: 2, applies: 23 });
 });
 
 test('an enrollment, and the later reads of its VM', async () => {

@@ -1,5 +1,5 @@
 import { isDeepStrictEqual } from 'node:util';
-import type { ContentCommand, HistoryChange, Version } from '@metad/kv-store';
+import type { ContentCommand, HistoryChange, Operations, Version } from '@metad/kv-store';
 import { isRegistryCommand, networkNameOf, ROOT, type StateView } from '@metad/kv-store/internal';
 import {
   bootPathOf,
@@ -64,6 +64,15 @@ export function needsOfCommand(view: StateView, command: ContentCommand): Need[]
     default:
       return unreachable(command);
   }
+}
+
+/**
+ * Whether an outdated state could let a command pass that the newest state refuses. Some commands need fewer scopes if
+ * they change nothing, and the reviews of networks, profiles and instance ids compare them with other records.
+ */
+export function needsNewestState(command: Operations[number]): boolean {
+  if (command.type !== 'putHost') return ['putProfile', 'deleteProfile', 'setNetwork'].includes(command.type);
+  return command.instanceId !== undefined || command.merge !== undefined || command.session !== undefined;
 }
 
 function needsOfHost(view: StateView, command: PutHost): Need[] {

@@ -1,5 +1,5 @@
 import { isReadDamage, isUndo, TENANT_RULE_LEVEL } from '@metad/kv-store/internal';
-import { type AccessChange, dataPathOfCondition } from '@metad/kv-store/internal/vm';
+import { dataPathOfCondition } from '@metad/kv-store/internal/vm';
 import { NO_EXPOSURES_YET } from '../../client/vm/managed-exposures.ts';
 import { atItem, type Checked, ok, type Problem, refuse } from '../../core/http/problem.ts';
 import type { Warning } from '../../core/http/warning-list.ts';
@@ -15,13 +15,14 @@ import { reviewTenantChanges } from '../enrollment/checks/tenant-changes.ts';
 import type { GatewayWatch } from '../gateways/status/gateway-watch.ts';
 import { isReviewed, reviewHosts } from '../hosts/checks/host-review.ts';
 import { findTakenInstanceId } from '../hosts/checks/instance-ids.ts';
+import { PlainRegistrations } from '../hosts/checks/plain-registrations.ts';
 import { warningsOfSharedHosts } from '../hosts/checks/shared-hosts.ts';
 import { isolationWarnings } from '../isolation/isolation-warnings.ts';
 import { refuseLosingRule } from '../isolation/losing-rules.ts';
 import { describeConflict } from '../records/host-conflicts.ts';
 import { readAccessChanges } from './access-changes.ts';
 import { type BootChange, findBootChanges, mayChangeBoot, warningsOfBootedGuests } from './booted-guests.ts';
-import { needsOfCommand, needsOfUndo, withoutPresentModes } from './host-permissions.ts';
+import { needsNewestState, needsOfCommand, needsOfUndo, withoutPresentModes } from './host-permissions.ts';
 import { storedGrantsOf } from './stored-grants.ts';
 import { warningsOf } from './warnings.ts';
 
@@ -29,16 +30,29 @@ import { warningsOf } from './warnings.ts';
 const SHOWS_MORE =
   'this lets a machine read previously forbidden data, or data of another network or tenant; an operator can check it with metadctl explain';
 
+type Outcome = Parameters<ReviewedWrite['review']>[0];
+
 interface ReviewParts extends DeliveryParts {
   readonly gatewayWatch: GatewayWatch;
 }
 
 export function createHostWrites(parts: ReviewParts): HostWrites {
+  const registrations = new PlainRegistrations(parts.feed);
   return {
     needsOf: needsOfCommand,
+    needsNewestState,
     needsOfUndo,
     withoutUnchanged: withoutPresentModes,
-    review: (write) => reviewWrite(write, parts),
+    async review(write) {
+      const { plan, operations } = write;
+      const hosts = plan.isPreview || plan.exposes ? null : registrations.find(operations);
+      if (hosts === null) return await reviewWrite(write, parts);
+      const review = async (outcome: Outcome) =>
+        outcome?.type === 'applied' && (await registrations.confirm(hosts, outcome.version))
+          ? write.warnings
+          : await collectWarnings(outcome, { ...write, bootChanges: [] }, parts);
+      return ok({ operations, review: (outcome) => unlessDamaged(review(outcome), write.warnings) });
+    },
     describeConflict,
     storedGrantsOf,
     dataPathOf: dataPathOfCondition,
@@ -85,21 +99,22 @@ async function reviewWrite(write: WriteToReview, parts: ReviewParts): Promise<Ch
   const reviewed = tenants.value.operations;
   return ok({
     operations: isExposing && !isUndo(reviewed) ? [...reviewed, { type: 'exposeGrants' }] : reviewed,
-    async review(outcome) {
-      try {
-        const access =
-          outcome?.type === 'applied' ? await readAccessChanges(outcome, parts) : (outcome?.access ?? []);
-        return await collectWarnings({ ...write, access, warnings, bootChanges }, parts);
-      } catch (error) {
-        // The write is applied, so its response must not say that it has failed.
-        if (!isReadDamage(error)) throw error;
-        return [
-          ...warnings,
-          'a row is damaged, so metad could not check this write; run metadctl check data',
-        ];
-      }
-    },
+    review: (outcome) =>
+      unlessDamaged(collectWarnings(outcome, { ...write, warnings, bootChanges }, parts), warnings),
   });
+}
+
+/** The write is applied, so its response must not say that it has failed. */
+async function unlessDamaged(
+  review: Promise<readonly Warning[]>,
+  known: readonly string[],
+): Promise<readonly Warning[]> {
+  try {
+    return await review;
+  } catch (error) {
+    if (!isReadDamage(error)) throw error;
+    return [...known, 'a row is damaged, so metad could not check this write; run metadctl check data'];
+  }
 }
 
 /** Refuses a write that shows more than it appears to. The state machine refuses the grants that lead to other tenants. */
@@ -133,14 +148,14 @@ async function findLeak({ plan, mayReadRules }: WriteToReview, parts: ReviewPart
  * header.
  */
 async function collectWarnings(
-  write: WriteToReview & {
-    readonly access: readonly AccessChange[];
-    readonly bootChanges: readonly BootChange[];
-  },
+  outcome: Outcome,
+  write: WriteToReview & { readonly bootChanges: readonly BootChange[] },
   parts: ReviewParts,
 ): Promise<Warning[]> {
   const { feed } = parts;
-  const { operations, access, mayReadRules } = write;
+  const { operations, mayReadRules } = write;
+  const access =
+    outcome?.type === 'applied' ? await readAccessChanges(outcome, parts) : (outcome?.access ?? []);
   const isolation = access.length === 0 ? [] : await inTurns(isolationWarnings(access, operations, feed));
   return [
     ...(mayReadRules || isolation.length === 0 ? isolation : [SHOWS_MORE]),

@@ -33,6 +33,8 @@ export interface StoredGrants {
 export interface HostWrites {
   /** Returns the permissions for a command that is not about data, mappings, rules or leases. The sender needs them all. */
   needsOf(view: StateView, command: ContentCommand): Need[];
+  /** Whether a credential's write with this command must be checked after a read barrier. */
+  needsNewestState(command: Operations[number]): boolean;
   /** Like `needsOf`, for the records that the undo of a version restores. `changes` is null if the history has no list. */
   needsOfUndo(view: StateView, version: Version, changes: readonly HistoryChange[] | null): Iterable<Need>;
   /** Leaves out the parts of operations that would need the scope `admin`, but change nothing. */

@@ -236,9 +236,14 @@ export function newHostDocument(view: StateView, put: PutHost, written: Version)
   const [{ name }, registry] = [put, view.registry()];
   const host = view.effects().registeredBy(name, written);
   if (host === null || host.profiles !== undefined || registry.files(name).length > 0) return null;
-  return hostDocument(name, host, {
+  return registeredDocument(put, host, registry.session(name));
+}
+
+/** Returns the document of a host without boot files or profiles, as it was when `put` created its record. */
+export function registeredDocument(put: PutHost, host: HostRecord, session?: SessionMode): Document {
+  return hostDocument(put.name, host, {
     instanceId: host.instanceId,
-    session: registry.session(name),
+    session,
     firstGrant: firstGrantOf(put),
     differs: new Map(),
     files: [],

@@ -19,8 +19,9 @@ import { respond } from '../../../core/routing/respond.ts';
 import { jsonBody, jsonDescribedBy, needs, queryOf, SWITCH } from '../../../core/routing/schemas.ts';
 import { inTurns } from '../../../core/scheduler.ts';
 import type { DeliveryParts } from '../../delivery/delivery-parts.ts';
+import { confirmedRecordOf } from '../checks/plain-registrations.ts';
 import { addressCommand, HOST_INPUT, putHost } from './host-commands.ts';
-import { HOST, newHostDocument } from './host-documents.ts';
+import { HOST, newHostDocument, registeredDocument } from './host-documents.ts';
 import { hostAnswer, hostReadRoutes, showHost } from './host-read-routes.ts';
 
 const request = { query: WRITE_QUERY, headers: CONDITIONAL_HEADERS };
@@ -147,7 +148,11 @@ async function withHost(
   if (!('version' in written) || written.version === null) return written;
   if (findReadLack(c.get('identity'), 'rule', ROOT) !== null) return written;
   const { version } = written;
-  const shown = showNewHost(c, operations, version, parts) ?? (await showUnlessRemoved(c, version, parts));
+  // The first attempt of a repeated write may have changed nothing, so its command need not describe the host.
+  const registered = written.headers['Idempotency-Replayed']
+    ? null
+    : showNewHost(c, operations, version, parts);
+  const shown = registered ?? (await showUnlessRemoved(c, version, parts));
   if (shown === null) return written;
   const { contentType, body, length } = shown;
   return { ...written, contentType, body, length, headers: { ...shown.headers, ...written.headers } };
@@ -162,6 +167,8 @@ function showNewHost(
 ): Answer | null {
   const [put] = hostsToRegister(operations) ?? [];
   if (put === undefined) return null;
+  const record = confirmedRecordOf(put);
+  if (record !== undefined) return hostAnswer(registeredDocument(put, record), c.var.form, written);
   return feed.read((view, version) => {
     const host = newHostDocument(view, put, written);
     return host === null ? null : hostAnswer(host, c.get('form'), version);
