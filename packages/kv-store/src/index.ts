@@ -15,6 +15,7 @@ export { encodeCommand } from './commands/command-codec.ts';
 export type { LeaseConflict } from './commands/lease.ts';
 export type { AccessMode, AccessRule, Leaf, Setting, TreeName } from './commands/state-content.ts';
 export { type Version, version } from './commands/version.ts';
+export type { WriteCredential } from './commands/write-credential.ts';
 export { StoreError, type StoreErrorCode } from './files/store-error.ts';
 export { LogStore } from './log/log-store.ts';
 export type { NodeIdentity } from './log/node-identity.ts';

@@ -27,6 +27,7 @@ export * from './commands/path.ts';
 export { type SettingsReader, UNVERSIONED_SETTING } from './commands/state-content.ts';
 export { type Tag, tagOf, withTag } from './commands/tag.ts';
 export { WireError, WireReader } from './commands/wire-reader.ts';
+export { digestOfSetting } from './commands/write-credential.ts';
 export { hashState, type RowHash } from './compare/row-hash.ts';
 export { RowHasher } from './compare/row-hasher.ts';
 export { hasWriteOf } from './compare/same-write.ts';

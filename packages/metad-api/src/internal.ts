@@ -10,7 +10,12 @@ export { authorOf } from './core/credentials/author.ts';
 export { ADMIN, type Identity, settingOfCertificate } from './core/credentials/credential.ts';
 export { findLack } from './core/credentials/permission.ts';
 export { credentialsIn, storedCredentials } from './core/credentials/stored-credentials.ts';
-export { admitWrite } from './core/credentials/write-admission.ts';
+export {
+  admitWrite,
+  attemptWrite,
+  CREDENTIAL_CHANGED,
+  type Doubt,
+} from './core/credentials/write-admission.ts';
 export { readDuration, readQuantity, readSeconds } from './core/duration.ts';
 export { escapeCharacter } from './core/escape.ts';
 export { type Answer, answerOf } from './core/http/answer.ts';

@@ -6,6 +6,7 @@ import { EXACT_CONDITIONS_LEVEL, VISIBLE_EQUALS_LEVEL } from '../commands/featur
 import { parentOf, ROOT, rangeBelow } from '../commands/path.ts';
 import type { TreeName } from '../commands/state-content.ts';
 import type { Version } from '../commands/version.ts';
+import { digestOfSetting, type WriteCredential } from '../commands/write-credential.ts';
 import type { VmFeatures } from './boundary/vm-features.ts';
 import { decodeNames } from './history/history-changes.ts';
 import { SettingsTable } from './settings/settings-table.ts';
@@ -98,6 +99,15 @@ export class Preconditions {
         return this.#firstChanged(pending, position) ?? index;
     }
     return this.#firstChanged(pending, position);
+  }
+
+  /** Whether a credential still authorizes its write. `time` is the leader's stamp. */
+  isAuthorized({ setting, digest, expiresAt, protectedPaths }: WriteCredential, time: number): boolean {
+    return (
+      (expiresAt === null || time < expiresAt) &&
+      digestOfSetting(this.#settings.get(setting)) === digest &&
+      protectedPaths.every((path) => this.#trees.data.row.get(path)?.hidden !== 0)
+    );
   }
 
   #holdsByRows(condition: PendingCondition, position: Position): boolean {

@@ -5,7 +5,7 @@ import {
   type Operations,
   type WriteCommand,
 } from './command.ts';
-import { PRECONDITION, WRITE_LEASE } from './command-layouts.ts';
+import { PRECONDITION, WRITE_CREDENTIAL, WRITE_LEASE } from './command-layouts.ts';
 import {
   COMMAND,
   isAdminCommand,
@@ -17,7 +17,7 @@ import {
   WRITE_FORMAT,
   WRITE_FORMATS,
 } from './command-table.ts';
-import { FIRST_FEATURE_LEVEL, HOSTS_LEVEL, UNDO_LEVEL } from './feature-level.ts';
+import { CREDENTIAL_CONDITION_LEVEL, FIRST_FEATURE_LEVEL, HOSTS_LEVEL, UNDO_LEVEL } from './feature-level.ts';
 import { CommandFormatError, readList, TEXT } from './fields.ts';
 import { exceedsItems, type Plain, packPlain, unpackPlain } from './message-pack.ts';
 import { TAGGED_FORMAT, untagged } from './tag.ts';
@@ -77,12 +77,13 @@ function encodeWrite(command: WriteCommand): Uint8Array {
   // A command that no node can read must not get into the log.
   readWrite(command, fields);
   const bytes = packPlain(fields, fieldsOffset(WRITE_FORMAT));
-  bytes[0] = Math.max(
-    WRITE_FORMAT,
-    WRITE_FORMATS[levelOfOperations(command.operations, command.preconditions)],
-  );
+  bytes[0] = Math.max(WRITE_FORMAT, WRITE_FORMATS[levelOfWrite(command)]);
   writeStamp(bytes, command);
   return bytes;
+}
+
+function levelOfWrite({ credential, operations, preconditions }: WriteCommand) {
+  return credential ? CREDENTIAL_CONDITION_LEVEL : levelOfOperations(operations, preconditions);
 }
 
 /** Checks every field, because the bytes may come from the network. Throws a CommandFormatError. */
@@ -103,7 +104,7 @@ function decodeUntagged(bytes: Uint8Array): Command {
     throw new CommandFormatError('a write command of this format must have 4 fields, but has 5');
   // Only commands above `HOSTS_LEVEL` are checked against the format. Stored logs may have commands of lower levels
   // in any format.
-  if (levelOfOperations(write.operations, write.preconditions) > Math.max(level, HOSTS_LEVEL))
+  if (levelOfWrite(write) > Math.max(level, HOSTS_LEVEL))
     throw new CommandFormatError(`a write of format ${format} has a newer command than that format supports`);
   return write;
 }
@@ -169,9 +170,11 @@ function viewOf({ buffer, byteOffset, byteLength }: Uint8Array): DataView {
 
 /** The fields of a write without its stamp. */
 function writeFields(write: WriteCommand): Plain[] {
-  const flags = (write.isByAdmin ? BY_ADMIN : 0) | (write.isStrict ? STRICT : 0);
+  const flags =
+    (write.isByAdmin ? BY_ADMIN : 0) | (write.isStrict ? STRICT : 0) | (write.credential ? CREDENTIAL : 0);
   const optional = [
     ...(flags === 0 ? [] : [flags]),
+    ...(write.credential ? [WRITE_CREDENTIAL.write(write.credential)] : []),
     ...(write.lease ? [WRITE_LEASE.write(write.lease)] : []),
   ];
   return [write.author, write.idempotencyKey, ...contentOf(write), ...optional];
@@ -180,6 +183,9 @@ function writeFields(write: WriteCommand): Plain[] {
 /** The bits of the optional field that follows the operations. Only the formats from `HOSTS_LEVEL` on can have it. */
 const BY_ADMIN = 1;
 const STRICT = 2;
+/** The credential follows the flags. */
+const CREDENTIAL = 4;
+const ALL_FLAGS = BY_ADMIN | STRICT | CREDENTIAL;
 
 /** The preconditions and operations of a write. Equal requests have equal content, regardless of the sender and the time. */
 export function contentOf({ preconditions, operations }: WriteCommand): [Plain[], Plain[]] {
@@ -188,10 +194,11 @@ export function contentOf({ preconditions, operations }: WriteCommand): [Plain[]
 
 function readWrite({ time, undoBytes }: Stamp, value: unknown): WriteCommand {
   const [author, key, preconditions, operations, ...rest] = readList(value);
+  const [first] = rest;
+  const flags = typeof first === 'number' && first > 0 && first <= ALL_FLAGS ? first : 0;
+  const credential = (flags & CREDENTIAL) !== 0 && WRITE_CREDENTIAL.read(rest.splice(1, 1)[0]);
   const lease = Array.isArray(rest.at(-1)) && WRITE_LEASE.read(rest.pop());
-  const flags =
-    [BY_ADMIN, STRICT, BY_ADMIN | STRICT].find((one) => rest.length === 1 && one === rest[0]) ?? 0;
-  if (rest.length > 0 && flags === 0)
+  if (rest.length > (flags === 0 ? 0 : 1))
     throw new CommandFormatError(
       `a write command must have 4 fields and optional flags, but the number of fields is ${4 + rest.length}`,
     );
@@ -207,6 +214,7 @@ function readWrite({ time, undoBytes }: Stamp, value: unknown): WriteCommand {
     ...((flags & BY_ADMIN) !== 0 && { isByAdmin: true }),
     ...((flags & STRICT) !== 0 && { isStrict: true }),
     ...(lease && { lease }),
+    ...(credential && { credential }),
     preconditions: readList(preconditions).map(PRECONDITION.read),
     operations: readOperations(operations),
   };

@@ -26,6 +26,7 @@ import { type LeaseId, MAX_LEASE_MS, type WriteLease } from './lease.ts';
 import { ROOT } from './path.ts';
 import type { AccessMode, AccessRule, TreeName } from './state-content.ts';
 import type { Version } from './version.ts';
+import type { WriteCredential } from './write-credential.ts';
 
 const VERSION = WHOLE_NUMBER as Field<Version>;
 const NODE_ID = checked(WHOLE_NUMBER, (id) => id < 1 && `invalid node id: ${id}`);
@@ -61,6 +62,13 @@ export const RULES: Field<readonly AccessRule[]> = {
 
 const LEASE_ID = { name: PATH, token: WHOLE_NUMBER };
 export const WRITE_LEASE = record<WriteLease>({ ...LEASE_ID, ownsValues: FLAG });
+
+export const WRITE_CREDENTIAL = record<WriteCredential>({
+  setting: TEXT,
+  digest: TEXT,
+  expiresAt: nullable(WHOLE_NUMBER),
+  protectedPaths: listOf(PATH),
+});
 
 export type Layouts<T extends CodedCommand> = {
   readonly [Type in T['type']]: Layout<Extract<T, { readonly type: Type }>>;

@@ -9,6 +9,7 @@ import type { BackupCommand, EraseCommand } from './admin.ts';
 import type { LeaseCommand, LeaseConflict, WriteLease } from './lease.ts';
 import type { AccessRule, Leaf, Setting, TreeName } from './state-content.ts';
 import type { Version } from './version.ts';
+import type { WriteCredential } from './write-credential.ts';
 
 /**
  * The kinds of rows that a write can change: values of a tree, access rules, or records of the registry (the table of
@@ -150,6 +151,11 @@ export interface WriteCommand {
   readonly isStrict?: true;
   /** Needs `LEASES_LEVEL`. A retry may set it differently. */
   readonly lease?: WriteLease;
+  /**
+   * Checked before all else. If it fails, the result specifies the precondition after the last one. Needs
+   * `CREDENTIAL_CONDITION_LEVEL`. A retry may set it differently.
+   */
+  readonly credential?: WriteCredential | undefined;
   readonly preconditions: readonly Precondition[];
   /** Applied in this order. */
   readonly operations: Operations;
@@ -215,7 +221,10 @@ export const MAX_KEY_BYTES = 255;
 export function writeOf(
   operations: Operations,
   conditions: Partial<
-    Pick<WriteCommand, 'author' | 'idempotencyKey' | 'isByAdmin' | 'isStrict' | 'lease' | 'preconditions'>
+    Pick<
+      WriteCommand,
+      'author' | 'idempotencyKey' | 'isByAdmin' | 'isStrict' | 'lease' | 'credential' | 'preconditions'
+    >
   > = {},
 ): WriteCommand {
   return {

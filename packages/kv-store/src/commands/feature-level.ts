@@ -137,6 +137,9 @@ export const REVIEWED_UNDO_LEVEL = 11;
 /** The state has indexes with which an earlier release could not rename a table: see second-indexes.ts. */
 export const SECOND_INDEXES_LEVEL = 11;
 
+/** A write may depend on its sender's credential: see write-credential.ts. */
+export const CREDENTIAL_CONDITION_LEVEL = 11;
+
 /**
  * Every supported peer knows this level. A leader raises the cluster to it regardless of the other members, and accepts
  * no write before that.

@@ -8,6 +8,8 @@ import {
   encodeCommand,
   stampWrite,
 } from '../../src/commands/command-codec.ts';
+import { levelOfFormat, WRITE_FORMAT } from '../../src/commands/command-table.ts';
+import { CREDENTIAL_CONDITION_LEVEL } from '../../src/commands/feature-level.ts';
 import { anyCommand, anyWrite } from '../support/fixtures.ts';
 
 const packr = new Packr({ useRecords: false });
@@ -146,4 +148,30 @@ test('a write is stamped once, in place, and its other fields do not change', ()
   const level = encodeCommand({ type: 'setFeatureLevel', level: 2 });
   stampWrite(level, stamp);
   expect(decodeCommand(level)).toEqual({ type: 'setFeatureLevel', level: 2 });
+});
+
+test('a write keeps its credential, with any other optional field, and only in the format of its level', async () => {
+  const credential = fc.record({
+    setting: fc.constant('credential/certificate/ops'),
+    digest: fc.string(),
+    expiresAt: fc.option(fc.maxSafeNat()),
+    protectedPaths: fc.subarray(['/a', '/a/b']),
+  });
+  const others = fc.record(
+    {
+      isByAdmin: fc.constant(true as const),
+      isStrict: fc.constant(true as const),
+      lease: fc.constant({ name: '/lock', token: 7, ownsValues: true }),
+    },
+    { requiredKeys: [] },
+  );
+  await fc.assert(
+    fc.property(anyWrite, credential, others, (plain, credential, others) => {
+      const write = { ...plain, ...others, credential };
+      const bytes = encodeCommand(write);
+      expect(decodeCommand(bytes)).toEqual(write);
+      expect(levelOfFormat(bytes[0])).toBe(CREDENTIAL_CONDITION_LEVEL);
+      expect(() => decodeCommand(bytes.with(0, WRITE_FORMAT))).toThrow(CommandFormatError);
+    }),
+  );
 });

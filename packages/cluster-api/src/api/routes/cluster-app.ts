@@ -10,6 +10,7 @@ import {
   type PortOptions,
   respond,
   servingOf,
+  spacedBarriers,
   storedCredentials,
   type Transfers,
   UP,
@@ -67,6 +68,7 @@ export function createClusterApp(deps: ClusterAppDeps): ClusterApp {
     observer: new Observer(deps),
     limits: deps.limits,
     transfers: deps.transfers,
+    catchUp: spacedBarriers(() => deps.node.readBarrier()),
     isStale: () => deps.isStale?.() === true,
     problems: clusterProblems(deps.addressOf),
     guard: createClusterGuard(

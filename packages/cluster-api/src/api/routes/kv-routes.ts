@@ -11,10 +11,13 @@ import {
   type Answer,
   addRoute,
   admitWrite,
+  attemptWrite,
   authorOf,
   badRequest,
   type Checked,
   CONSISTENCY,
+  CREDENTIAL_CHANGED,
+  type Doubt,
   describePathExcess,
   FEW_VALUES,
   findLack,
@@ -93,9 +96,10 @@ function writeRoute(app: PortApp, deps: KvDeps): void {
     'x-max-body-values': FEW_VALUES,
     responses: { 200: response('Done', { 'application/json': z.literal('OK') }) },
   });
+  const passBarrier = () => findStaleness({ consistency: 'linearizable' }, deps.node);
   addRoute(app, route, async (c) => {
-    const result = await writeKey(deps, c.var, c.req.valid('json'), c.req.valid('header')['idempotency-key']);
-    return respond(c, result);
+    const write = () => writeKey(deps, c.var, c.req.valid('json'), c.req.valid('header')['idempotency-key']);
+    return respond(c, await attemptWrite(c.var, { needsNewestState: false, passBarrier }, write));
   });
 }
 
@@ -171,11 +175,11 @@ const HIDDEN_WARNING = warningHeaders([
 /** Checks a `POST /write`, encodes it as one command, and has the leader propose it. */
 async function writeKey(
   deps: KvDeps,
-  { http, identity, exchange, findWithdrawal }: RequestVariables,
+  { http, identity, exchange }: RequestVariables,
   body: z.output<typeof WRITE>,
-  sentKey = '',
-): Promise<Answer | Problem> {
-  const { limits, node, state } = deps;
+  idempotencyKey = '',
+): Promise<Answer | Problem | Doubt> {
+  const { limits, state } = deps;
   const path = parseKvKey('Put' in body ? body.Put.key : body.Del.key, limits);
   if (path.type === 'problem') return path.problem;
   const lack = findLack(identity, { scopes: ['write'], path: path.value });
@@ -184,23 +188,21 @@ async function writeKey(
   if (operation.type === 'problem') return operation.problem;
   const author = authorOf({ identity, http });
   const operations = [operation.value];
-  let idempotencyKey = sentKey;
-  if (identity.name !== null) {
-    // Another node may have revoked the credential.
-    const refusal = (await findStaleness({ consistency: 'linearizable' }, node)) ?? findWithdrawal();
-    if (refusal !== null) return refusal;
-    const key = state.read((view) => admitWrite(view, identity, { operations, idempotencyKey }));
-    if (key.type === 'problem') return key.problem;
-    idempotencyKey = key.value;
-  }
-  const command = encodeCommand(writeOf(operations, { author, idempotencyKey }));
+  const admitted =
+    identity.name === null
+      ? ok({ idempotencyKey })
+      : state.read((view) => admitWrite(view, identity, { operations, idempotencyKey }));
+  if (admitted.type === 'problem') return { doubt: admitted.problem };
+  const write = writeOf(operations, { author, ...admitted.value });
+  const command = encodeCommand(write);
   deps.trace.begin(command, { stage: 'http', since: exchange.startedAt });
-  return deps.router.execute({ type: 'propose', command }).then((outcome) => {
-    deps.trace.answered(command);
-    if (outcome.type !== 'done') return problemOf(outcome);
-    const isHidden = 'Put' in body && state.read((view) => view.isHidden('data', path.value));
-    return writeAnswer(outcome.result, isHidden ? HIDDEN_WARNING : {});
-  });
+  const outcome = await deps.router.execute({ type: 'propose', command });
+  deps.trace.answered(command);
+  if (outcome.type !== 'done') return problemOf(outcome);
+  // The credential is the only condition of this write.
+  if (write.credential && outcome.result.type === 'preconditionFailed') return CREDENTIAL_CHANGED;
+  const isHidden = 'Put' in body && state.read((view) => view.isHidden('data', path.value));
+  return writeAnswer(outcome.result, isHidden ? HIDDEN_WARNING : {});
 }
 
 function operationOf(

@@ -1,6 +1,6 @@
 import { hash } from 'node:crypto';
-import type { Setting } from '@metad/kv-store';
-import { isAtOrBelow, type StateView } from '@metad/kv-store/internal';
+import type { Setting, WriteCredential } from '@metad/kv-store';
+import { isAtOrBelow } from '@metad/kv-store/internal';
 import { z } from 'zod';
 
 /**
@@ -28,6 +28,8 @@ export interface Identity {
   readonly name: string | null;
   /** For each scope, the path prefixes to which it applies. `/` covers all paths. */
   readonly scopes: Readonly<Partial<Record<Scope, readonly string[]>>>;
+  /** Identifies a credential in the state, if the cluster can check it when it applies a write. */
+  readonly stored?: Omit<WriteCredential, 'protectedPaths'> | undefined;
 }
 
 /** A credential, as it is stored in a setting: a named text in the replicated state, outside the data. */
@@ -62,19 +64,11 @@ export function settingOfCertificate(name: string): string {
   return `credential/certificate/${name}`;
 }
 
+/** Tokens of credentials begin with this, so that people and secret scanners recognize them. */
+export const TOKEN_PREFIX = 'metad_';
+
 /** The prefix of all settings that store credentials. */
 export const CREDENTIALS = 'credential/';
-
-/** Returns the credential in a setting of the state, or null if there is none. */
-export function credentialAt(view: Pick<StateView, 'setting'>, setting: string): Credential | null {
-  const text = view.setting(setting);
-  return text === undefined ? null : CREDENTIAL.parse(JSON.parse(text));
-}
-
-/** Returns the identity of a credential's holder, or null if the credential has expired. */
-export function identityAt(now: number, { name, scopes, expiresAt }: Credential): Identity | null {
-  return expiresAt !== null && expiresAt <= now ? null : { name, scopes };
-}
 
 export function storedCredential(setting: string, credential: Credential): Setting {
   return [setting, JSON.stringify(credential)];

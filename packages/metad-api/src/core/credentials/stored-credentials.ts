@@ -1,13 +1,11 @@
 import type { StateReader, Version } from '@metad/kv-store';
-import type { SettingsReader } from '@metad/kv-store/internal';
 import {
-  CREDENTIAL,
-  CREDENTIALS,
-  type Credential,
-  credentialAt,
-  type Identity,
-  identityAt,
-} from './credential.ts';
+  CREDENTIAL_CONDITION_LEVEL,
+  digestOfSetting,
+  type SettingsReader,
+  type StateView,
+} from '@metad/kv-store/internal';
+import { CREDENTIAL, CREDENTIALS, type Credential, type Identity } from './credential.ts';
 
 /**
  * How long a port without a token may still accept unauthenticated requests after the first credential was created
@@ -33,21 +31,23 @@ export function storedCredentials({ state, version, now = Date.now }: Credential
   readonly forget: () => void;
 } {
   // Caches the credentials that were found at one version. Misses are not cached, so wrong tokens can't fill it.
-  let cache = { version: -1, credentials: new Map<string, Credential>() };
+  let cache = { version: -1, credentials: new Map<string, Holder>() };
   // Caches the result of `hasCredentials`, which each request to an open port calls. Reading the state each time would
   // delay small reads.
   let lastCheck = { at: Number.NEGATIVE_INFINITY, hasAny: false };
-  const find = (setting: string): Credential | null => {
+  const find = (setting: string): Holder | null => {
     const currentVersion = version?.() ?? Number.NaN;
     if (cache.version !== currentVersion) cache = { version: currentVersion, credentials: new Map() };
-    const found = cache.credentials.get(setting) ?? state.read((view) => credentialAt(view, setting));
+    const found = cache.credentials.get(setting) ?? state.read((view) => holderAt(view, setting));
     if (found !== null) cache.credentials.set(setting, found);
     return found;
   };
   return {
     findCredential(setting) {
-      const credential = find(setting);
-      return credential === null ? null : identityAt(now(), credential);
+      const holder = find(setting);
+      return holder === null || (holder.expiresAt !== null && holder.expiresAt <= now())
+        ? null
+        : holder.identity;
     },
     forget() {
       cache.credentials.clear();
@@ -60,6 +60,20 @@ export function storedCredentials({ state, version, now = Date.now }: Credential
       return lastCheck.hasAny;
     },
   };
+}
+
+interface Holder {
+  readonly identity: Identity;
+  readonly expiresAt: number | null;
+}
+
+function holderAt(view: StateView, setting: string): Holder | null {
+  const text = view.setting(setting);
+  if (text === undefined) return null;
+  const { name, scopes, expiresAt } = CREDENTIAL.parse(JSON.parse(text));
+  if (view.featureLevel() < CREDENTIAL_CONDITION_LEVEL) return { identity: { name, scopes }, expiresAt };
+  const stored = { setting, digest: digestOfSetting(text), expiresAt };
+  return { identity: { name, scopes, stored }, expiresAt };
 }
 
 /** A credential and the setting that stores it. Several credentials can have the same name. */

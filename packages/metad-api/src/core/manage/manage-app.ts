@@ -5,6 +5,7 @@ import type { Observer } from '../http/observer.ts';
 import type { Transfers } from '../http/transfers.ts';
 import { createPortApp } from '../middleware/port-app.ts';
 import { findServingProblem } from '../read/freshness.ts';
+import { spacedBarriers } from '../read/spaced-barriers.ts';
 import { clusterTimeOf } from '../replica.ts';
 import type { PortApp } from '../routing/context.ts';
 import { createGuard, type Guard, type GuardOptions } from '../routing/guard.ts';
@@ -76,6 +77,7 @@ export function createManageApp(options: {
     observer,
     limits: settings,
     transfers,
+    catchUp: spacedBarriers(() => parts.freshness.passBarrier()),
     isStale: () => parts.freshness.isStale,
     // Errors carry the current version, which the change feed knows.
     problems: manageErrorFormat(feed),

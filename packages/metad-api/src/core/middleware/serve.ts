@@ -45,7 +45,12 @@ export function serve(port: PortOptions, endpoints: Endpoints): MiddlewareHandle
     request.isPlain = meetsOnlyRoute && endpoint.miss === undefined && isAdded(endpoint.declared);
     Object.setPrototypeOf(c, WITH_VARIABLES).variables = request;
     try {
-      const problem = checkSender(request) ?? checkTarget(c, target, endpoints) ?? (await takeBody(c));
+      let refusal = checkSender(request);
+      if (refusal?.mayBeNew && port.catchUp !== undefined) {
+        await port.catchUp();
+        refusal = checkSender(request);
+      }
+      const problem = refusal ?? checkTarget(c, target, endpoints) ?? (await takeBody(c));
       if (problem !== null) c.res = respond(c, problem);
       else await (http.method === 'GET' || http.method === 'HEAD' ? endOnWithdrawal(c, next) : next());
     } catch (error) {

@@ -34,6 +34,8 @@ export interface PortOptions {
   readonly name: 'manage' | 'cluster';
   readonly problems: ProblemForm;
   readonly guard: Guard;
+  /** Passes a read barrier, before the port refuses a credential that it does not know. Default: it refuses at once. */
+  readonly catchUp?: () => Promise<unknown>;
   readonly observer: Observer;
   readonly limits: PathLimits & { readonly maxBodyBytes: number; readonly maxLeaves?: number };
   readonly transfers: Transfers;

@@ -7,6 +7,7 @@ import {
   SCOPES,
   settingOfCertificate,
   settingOfToken,
+  TOKEN_PREFIX,
 } from '../credentials/credential.ts';
 import type { ApiRequest } from '../http/api-request.ts';
 import type { Problem } from '../http/problem.ts';
@@ -14,7 +15,12 @@ import type { Problem } from '../http/problem.ts';
 type GuardedRequest = Pick<ApiRequest, 'header' | 'socket' | 'target'>;
 
 /** Finds out who sends a request to the manage or the cluster port. Returns a problem if the port refuses the sender. */
-export type Guard = (request: GuardedRequest) => Identity | Problem;
+export type Guard = (request: GuardedRequest) => Identity | SenderRefusal;
+
+export interface SenderRefusal extends Problem {
+  /** Set if the request has a token or a certificate whose credential this node may not have applied yet. */
+  readonly mayBeNew?: boolean;
+}
 
 export interface GuardOptions {
   readonly port: 'manage' | 'cluster';
@@ -76,10 +82,11 @@ export function createGuard({
     if (isOwnToken(given, portTokens)) return ADMIN;
     const tokenOwner = given === '' ? null : findCredential(settingOfToken(given));
     if (tokenOwner !== null) return tokenOwner;
+    const mayBeNew = given.startsWith(TOKEN_PREFIX);
     if (host !== undefined && host !== lastLocalHost) {
       const name = nameIn(host);
       if (isLocal(name)) lastLocalHost = host;
-      else if (!isOwnName(name)) return unknownHost(name, port);
+      else if (!isOwnName(name)) return { ...unknownHost(name, port), mayBeNew };
     }
     const certificate = certificateOf(request);
     const certificateOwner = certificate === null ? null : findCredential(settingOfCertificate(certificate));
@@ -88,7 +95,8 @@ export function createGuard({
     // open.
     const outage = findOutage();
     if (outage !== null) return outage;
-    return portTokens.length === 0 && !hasCredentials() ? ADMIN : unauthorized;
+    if (portTokens.length === 0 && !hasCredentials()) return ADMIN;
+    return mayBeNew || certificate !== null ? { ...unauthorized, mayBeNew: true } : unauthorized;
   };
 }
 

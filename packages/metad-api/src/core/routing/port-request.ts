@@ -43,8 +43,15 @@ export class PortRequest implements PortVariables {
     this.#bytesAtStart = http.socket?.bytesRead;
   }
 
-  readonly findWithdrawal = (): Problem | null =>
-    this.endpoint.need === null ? null : withdrawalBetween(this.identity, this.port.guard(this.http));
+  readonly findWithdrawal = (): Problem | null => {
+    if (this.endpoint.need === null) return null;
+    const now = this.port.guard(this.http);
+    const withdrawal = withdrawalBetween(this.identity, now);
+    // The credential of a certificate may have been renewed. The request keeps the scopes with which it began.
+    if (withdrawal === null && 'scopes' in now && now.stored?.digest !== this.identity.stored?.digest)
+      this.identity = { ...this.identity, stored: now.stored };
+    return withdrawal;
+  };
 
   findWithdrawalAfterWait(): Problem | null {
     const isAtOnce =

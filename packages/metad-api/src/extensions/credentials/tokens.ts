@@ -1,7 +1,12 @@
 import { randomBytes } from 'node:crypto';
 import type { Setting } from '@metad/kv-store';
 import type { StateView } from '@metad/kv-store/internal';
-import { type Credential, settingOfToken, storedCredential } from '../../core/credentials/credential.ts';
+import {
+  type Credential,
+  settingOfToken,
+  storedCredential,
+  TOKEN_PREFIX,
+} from '../../core/credentials/credential.ts';
 import { type CredentialSetting, credentialsIn } from '../../core/credentials/stored-credentials.ts';
 import type { Problem } from '../../core/http/problem.ts';
 import type { ManageParts } from '../../core/manage/base/common.ts';
@@ -9,8 +14,6 @@ import { propose } from '../../core/manage/write/write.ts';
 import { type Document, record } from '../../core/render/document.ts';
 import type { PortContext, Result } from '../../core/routing/context.ts';
 
-/** Tokens begin with this, so that people and secret scanners recognise them. */
-const TOKEN_PREFIX = 'metad_';
 const TOKEN_BYTES = 24;
 
 const REVOKED_SINCE: Problem = {
