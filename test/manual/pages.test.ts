@@ -21,7 +21,7 @@ interface Alert {
  * stay in use after an upgrade. Update the list with each release.
  */
 const RELEASED_LINKS = [
-  ...['configuration.md', 'metadctl.md', 'metrics.md', 'routes.md'].map((link) => `docs/${link}`),
+  ...['configuration.md', 'metadctl.md', 'metrics.md'].map((link) => `docs/${link}`),
   ...[
     'add-a-node.md#new-addresses',
     'agent.md',

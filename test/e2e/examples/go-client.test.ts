@@ -19,7 +19,7 @@ test('another module uses the Go client as its page says', {
   await cluster.add(1);
   await cluster.form(1);
   const manage = cluster.client([1]);
-  await manage.hosts.put('web-2', { addresses: ['10.0.0.12'], data: { zone: 'b' } });
+  await manage.data.merge('/nodes', { 'web-1': { zone: 'a' }, 'web-2': { zone: 'b' }, 'db-1': { zone: 'c' } });
   const folder = join(cluster.scratch('modules'), 'mine');
   mkdirSync(folder, { recursive: true });
   symlinkSync(ROOT, join(folder, '../metad'));
@@ -30,6 +30,5 @@ test('another module uses the Go client as its page says', {
   );
   for (const line of ['go mod init example.com/mine', ...recipe, `go run ${BUILD_FLAGS.join(' ')} .`])
     await runGo('go', '-C', folder, ...line.split(' ').slice(1));
-  expect(await manage.hosts.get('web-2')).toMatchObject({ found: false });
-  expect(await manage.data.get('/nodes/web-2')).toMatchObject({ found: false });
+  expect(await manage.data.get('/nodes')).toEqual(expect.objectContaining({ value: { 'db-1': { zone: 'c' } } }));
 });
