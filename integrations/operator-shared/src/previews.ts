@@ -13,6 +13,7 @@ import type {
 } from '@metad/metad-api/client';
 import { MetadError } from '@metad/metad-api/client';
 import { type Difference, differencesIn, recordDifferences, reversed } from './differences.ts';
+import { listUpTo } from './text.ts';
 
 // metadctl and the console plan a write themselves, then request a preview from the cluster: a dry run that lists its
 // changes. These functions combine a plan with its preview.
@@ -88,6 +89,21 @@ export async function undoAsShown(
   if (textOf(shown) !== textOf(await client.dryRun.undo(version, { overwrite, expose, signal })))
     throw new MetadError('preconditionFailed', 'the undo would overwrite other changes now', { status: 412 });
   return client.undo(version, options);
+}
+
+/** Warns of the old values that an undo does not restore. A preview omits or deletes them, without giving the reason. */
+export function unrestoredWarnings(entry: HistoryEntry | null, preview: WritePreview | null): string[] {
+  if (preview === null || preview.truncated) return [];
+  const restored = new Set(
+    preview.changes.filter(({ kind, after }) => kind === 'data' && after !== null).map(({ path }) => path),
+  );
+  const paths = (entry?.changed ?? [])
+    .filter(({ kind, path, before }) => kind === 'data' && before !== null && !restored.has(path))
+    .map(({ path }) => path);
+  if (paths.length === 0) return [];
+  return [
+    `this undo does not restore ${listUpTo(3, paths)}, because the old value belonged to a lease or is already back`,
+  ];
 }
 
 /**

@@ -169,4 +169,48 @@ export function dataFlows(stage: Stage): void {
     await tab.submit('Delete 4 values');
     await tab.sees('There is nothing at this path');
   });
+
+  test('marks the values of a lease, and says what an edit, a deletion and an undo do to them', async () => {
+    const { client, tab } = stage;
+    const lease = await client.leases.acquire('/locks/members', { ttlMs: 600_000 });
+    await client.data.merge('/members/static', '0');
+    await client.data.merge('/members', { deleted: '1', edited: '2', ending: '3' }, { lease });
+    await tab.go('#/data/members');
+    await tab.shows(tab.rows('Values').locator('th'), [
+      ...['deleted', 'edited', 'ending'].map((name) => `${name} Ends with the lease /locks/members`),
+      'static',
+    ]);
+    await tab.expectAccessible();
+
+    await tab.go('#/data/members/edited');
+    await tab.sees('This value belongs to the lease /locks/members');
+    await tab.button('Edit').click();
+    await tab.field('Value').fill('permanent');
+    await tab.button('Review changes').click();
+    await tab.sees('This makes 1 leased value (/members/edited) permanent.');
+    await tab.submit('Save');
+    await tab.shows(tab.region('Stored value'), ['permanent']);
+    expect(await tab.page.getByText('This value belongs to').count()).toBe(0);
+    const edit = (await client.history('/members/edited')).changes[0]?.version;
+
+    await tab.go('#/data/members/deleted');
+    await tab.sees('This value belongs to the lease /locks/members');
+    await tab.button('Delete').click();
+    await tab.sees('This deletes 1 leased value (/members/deleted). An undo cannot restore a leased value.');
+    await tab.submit('Delete 1 value');
+
+    await lease.release();
+    const end = (await client.history('/members/ending')).changes[0]?.version;
+    await tab.go('#/history');
+    await tab.button(`Undo version ${end}`).click();
+    await tab.sees('This undo does not restore /members/ending, because the old value belonged to a lease');
+    await tab.submit('Undo');
+    await tab.sees('Nothing was changed.');
+    expect(await tab.page.getByText(`Undid version ${end}`).count()).toBe(0);
+    expect(await stage.valueAt('/members')).toEqual({ edited: 'permanent', static: '0' });
+    await tab.button(`Undo version ${edit}`).click();
+    await tab.sees('This undo does not restore /members/edited');
+    await tab.submit('Undo');
+    expect(await stage.valueAt('/members')).toEqual({ static: '0' });
+  });
 }

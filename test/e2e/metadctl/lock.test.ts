@@ -247,6 +247,12 @@ test('lease list shows who holds and who waits, and lease release passes the lea
   expect((await run('lease release /shown/db --yes')).code).toBe(0);
   const second = await next;
 
+  const end = (await cluster.client().history('/shown')).changes[0]?.version;
+  expect(await run(`undo ${end} --yes`)).toEqual({
+    code: 4,
+    output: expect.stringMatching(/belonged to a lease.*nothing was changed/s),
+  });
+
   agreeAfter(async () => {
     await second.release();
     await leases.acquire('/shown/db', { ttlMs: 600_000, holder: 'carol' });

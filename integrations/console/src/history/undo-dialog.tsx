@@ -3,7 +3,12 @@ import { type HistoryEntry, MetadError, type WriteOptions } from '@metad/metad-a
 import { useState } from 'preact/hooks';
 import { describeChangedBranches } from '../../../operator-shared/src/differences.ts';
 import { mayHaveApplied } from '../../../operator-shared/src/error-texts.ts';
-import { addressesOf, undoAsShown, undoDifferences } from '../../../operator-shared/src/previews.ts';
+import {
+  addressesOf,
+  undoAsShown,
+  undoDifferences,
+  unrestoredWarnings,
+} from '../../../operator-shared/src/previews.ts';
 import { Effects } from '../delivery/effects.tsx';
 import { WriteImpact } from '../delivery/write-impact.tsx';
 import { Check } from '../parts/controls.tsx';
@@ -134,7 +139,7 @@ export function UndoDialog({
                   title="This version changed more than the list shows. The undo reverts the whole version."
                 />
               )}
-              <Warnings of={warningsIn(preview)} />
+              <Warnings of={[...warningsIn(preview), ...unrestoredWarnings(entry, preview)]} />
               <Effects of={preview} />
               {changes === null ? (
                 <p>This restores too many values to list{describeChangedBranches(entry)}.</p>

@@ -7,7 +7,7 @@ import {
 } from '../../../operator-shared/src/differences.ts';
 import { mayHaveApplied, type RemedyTexts, refusalText } from '../../../operator-shared/src/error-texts.ts';
 import { hasInheritedTime } from '../../../operator-shared/src/history-time.ts';
-import { undoAsShown, undoDifferences } from '../../../operator-shared/src/previews.ts';
+import { undoAsShown, undoDifferences, unrestoredWarnings } from '../../../operator-shared/src/previews.ts';
 import { printable } from '../../../operator-shared/src/text.ts';
 import { conflict, notFound, onStatus, statusOf } from '../framework/command-error.ts';
 import { confirm } from '../framework/confirm.ts';
@@ -113,7 +113,11 @@ async function undo(version: number, flags: UndoFlags, session: ManageSession): 
   const how = { overwrite: flags.overwrite ?? false, expose: flags.expose ?? false, signal };
   const asking = client.dryRun.undo(version, { ...how, reach: flags.dry_run || !flags.yes });
   const { preview, warnings: previewed } = await withAdvice(awaitPreview(asking, flags));
-  const warnings = preview?.undo === false ? [...previewed, FINAL_UNDO] : previewed;
+  const warnings = [
+    ...previewed,
+    ...unrestoredWarnings(entry, preview),
+    ...(preview?.undo === false ? [FINAL_UNDO] : []),
+  ];
   const reachReport = reachReportOf(preview);
   const changes = undoDifferences(entry, preview);
   const max = flags.dry_run ? MAX_SHOWN_IN_DRY_RUN : 2 * MAX_SHOWN;
@@ -139,6 +143,7 @@ async function undo(version: number, flags: UndoFlags, session: ManageSession): 
       : error;
   });
   const undone = await withAdvice(undoing);
+  if (undone.isUnchanged) throw conflict(`version ${version} has nothing to restore, so nothing was changed`);
   const all = joinWarnings(warnings, [undone]);
   all.slice(warnings.length).forEach(warn);
   const isReversible = entry !== null && entry.changed !== null && changes?.length !== 0;
