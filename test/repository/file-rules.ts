@@ -43,6 +43,7 @@ export const LINK_RULE: Rule = {
     '[design](design.md)',
     '[license](LICENSE#terms)',
     '![logo](../logo.svg)',
+    '[design]\n\n[design]: design.md',
     '[usage](../README.md#usage)',
     '[usage](#usage)\n```sh\n# usage\n```',
   ),
@@ -64,6 +65,9 @@ function withFolders(path: string): string[] {
   return path === '.' ? [path] : [path, ...withFolders(dirname(path))];
 }
 
+/** The targets of inline links, `[text](target)`, and of reference-style links, `[label]: target`. */
 function linksOf({ text }: File): string[] {
-  return [...text.matchAll(/\]\((?!https?:)([^)\s]+)[^)]*\)/g)].map(([, link]) => link ?? '');
+  const inline = text.matchAll(/\]\((?!https?:)([^)\s]+)[^)]*\)/g);
+  const defined = text.matchAll(/^ *\[[^\]\n]+\]: +(?!https?:)(\S+)/gm);
+  return [...inline, ...defined].map(([, link]) => link ?? '');
 }

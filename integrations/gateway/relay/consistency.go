@@ -8,7 +8,7 @@ import (
 	"slices"
 )
 
-// This file chooses among the responses of several nodes, to give guests monotonic reads; see docs/consistency.md. It checks
+// This file chooses among the responses of several nodes, to give guests monotonic reads; see docs/vm-api.md. It checks
 // each response after it has arrived, which adds no load to a healthy cluster.
 
 // grade rates how suitable a response is for the guest. Higher is better.

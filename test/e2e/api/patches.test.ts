@@ -40,9 +40,9 @@ async function expectToFollow(copy: () => unknown, patches = 4): Promise<void> {
 
 const missingTool = ['curl', 'jq'].find((tool) => spawnSync(tool, ['--version']).error);
 
-/** Runs the loop of api.md that requests a URL, on /self. Returns a function that reads a JSON file of the loop. */
+/** Runs the loop of the manual that requests a URL, on /self. Returns a function that reads a JSON file of the loop. */
 function runLoop(url: string, file: string): () => { readonly value?: unknown } {
-  const manual = read('docs/api.md');
+  const manual = read('docs/api.md') + read('docs/patches.md');
   const script = manual.slice(manual.indexOf(`url='http://127.0.0.1:8080${url}'`)).split('```')[0] ?? '';
   const cwd = cluster.scratch(`loop-${file}`);
   const { pid } = spawn('sh', ['-c', script.replace(':8080', `:${port()}`).replace('/self/node', '/self')], {

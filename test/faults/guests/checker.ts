@@ -1,4 +1,4 @@
-// Checks the histories of guests against docs/consistency.md. All times are of the test's clock.
+// Checks the histories of guests against docs/consistency.md and docs/vm-api.md. All times are of the test's clock.
 
 /** An acknowledged write that concerns one address. */
 export interface Write {

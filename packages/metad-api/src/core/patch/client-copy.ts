@@ -4,7 +4,7 @@ import { readCursorVersion } from '../http/query-options.ts';
 
 /**
  * A client gets the whole document again after a random time between half of this and this. That limits how long a copy
- * can stay wrong if the cluster cannot know of it: see docs/consistency.md.
+ * can stay wrong if the cluster cannot know of it: see docs/patches.md.
  */
 export const MAX_COPY_AGE_SECONDS = 3600;
 

@@ -23,7 +23,7 @@ import { isEmptyPatch, patchAnswer } from './patch-answer.ts';
 import { OVERHEAD, SharedPages, SharedReads, type SourcePatch } from './shared-reads.ts';
 import { changedPartsOf, type Part, sourcePatchOf } from './source-patch.ts';
 
-/** `patch`, or why a client that has requested a patch gets the whole document. docs/api.md explains each reason. */
+/** `patch`, or why a client that has requested a patch gets the whole document. docs/patches.md explains each reason. */
 const RESULTS = [
   'patch',
   'no_base',

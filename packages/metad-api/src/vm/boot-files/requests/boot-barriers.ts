@@ -40,7 +40,7 @@ export interface BootBarrierParts {
 
 /**
  * Implements `share_boot_barriers`: the files of a folder share the read barrier that the same guest has just passed for
- * the folder's index. See docs/consistency.md.
+ * the folder's index. See docs/vm-api.md.
  *
  * A node can't see where a boot begins, so a repeated path never shares. If a new boot begins at another node, this node
  * may still have a barrier from the previous boot. Only a gateway's high-water mark keeps such an outdated response from

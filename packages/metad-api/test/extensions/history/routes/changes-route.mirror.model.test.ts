@@ -4,8 +4,8 @@ import { isLong, seeds } from '../../../../../../test/runner/effort.ts';
 import type { ChangePage, LeafPage } from '../../../../src/client/documents.ts';
 import { ManagePort } from '../../../support/manage-port.ts';
 
-// Mirrors follow "Keep a mirror" in docs/api.md, while random writes hide and reveal values. Writes also happen between
-// the pages of a listing.
+// Mirrors follow "Keep a mirror" in docs/batches-and-history.md, while random writes hide and reveal values. Writes
+// also happen between the pages of a listing.
 
 /** `/a-b` sorts between `/a` and `/a/b`. */
 const PATHS = ['/a', '/a-b', '/a/b', '/a/b/c', '/a/d', '/a-b/c'];
