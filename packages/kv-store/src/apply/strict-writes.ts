@@ -2,7 +2,8 @@ import type Database from 'better-sqlite3';
 import { combineCommands, type NetChange, type TreeCommand } from '../commands/combine-commands.ts';
 import type { ContentCommand, ShapeConflict } from '../commands/command.ts';
 import { joinPath, listMayReplace, parentOf, ROOT, rangeBelow } from '../commands/path.ts';
-import type { Leaf, TreeName } from '../commands/state-content.ts';
+import type { TreeName } from '../commands/state-content.ts';
+import { Ancestors } from './tables/ancestors.ts';
 import type { Tree } from './tables/tree.ts';
 
 /**
@@ -30,7 +31,8 @@ export class StrictWrites {
     const net = combineCommands(commands);
     const [only, second] = net.leaves;
     if (only && !second && net.cleared.length === 0 && this.#tree.overwrites(only)) return [];
-    const { branches, covered } = this.#branchesAbove(net.leaves);
+    const branches = new Ancestors(net.leaves);
+    const { filled, covered } = this.#readAncestors(branches);
     const lists = commands.flatMap((one) => (isForLists(one) ? one.paths : []));
     if (lists.length > 0) {
       const isRemoved = removalsOf(combineCommands(commands.filter((one) => !isForLists(one))));
@@ -43,28 +45,26 @@ export class StrictWrites {
       if (branch !== undefined) return { cause: 'notAList', path: branch };
     }
     const isRemoved = removalsOf(net);
+    const isInFilled = (leaf: string) => filled.has(parentOf(leaf) ?? ROOT);
     const hidden = net.leaves.find(
       ([leaf]) =>
-        branches.has(leaf) ||
-        (branches.get(parentOf(leaf) ?? ROOT) && this.#hasBelow(leaf, (path) => !isRemoved(path))),
+        branches.has(leaf) || (isInFilled(leaf) && this.#hasBelow(leaf, (path) => !isRemoved(path))),
     );
     if (hidden !== undefined) return { cause: 'hasChildren', path: hidden[0] };
     return covered.map((path) => ({ type: 'deleteValue', tree: this.#name, path }));
   }
 
-  /** Returns the ancestors of the leaves, each with whether it has rows below it, and those that have a visible value. */
-  #branchesAbove(leaves: readonly Leaf[]) {
-    const branches = new Map<string, boolean>();
+  /** Returns the ancestors that have rows below them, and those that have a visible value. */
+  #readAncestors({ paths }: Ancestors) {
+    const filled = new Set<string>();
     const covered: string[] = [];
-    for (const [leaf] of leaves) {
-      let isBranch = false;
-      for (let up = parentOf(leaf); up !== null && !branches.has(up); up = parentOf(up)) {
-        isBranch ||= this.#tree.hasRowsBelow(up) === 1;
-        branches.set(up, isBranch);
-        if (!isBranch && this.#tree.hasRow(up)) covered.push(up);
-      }
+    for (const path of paths) {
+      if (filled.has(path)) continue;
+      if (this.#tree.isFilled(path))
+        for (let up: string | null = path; up !== null && !filled.has(up); up = parentOf(up)) filled.add(up);
+      else if (this.#tree.hasRow(path)) covered.push(path);
     }
-    return { branches, covered };
+    return { filled, covered };
   }
 
   #namesIn(branch: string, isRemoved: (path: string) => boolean): Set<string> {

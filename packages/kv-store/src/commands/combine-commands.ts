@@ -1,6 +1,6 @@
 import { unreachable } from '@metad/raft-core';
 import type { ContentCommand } from './command.ts';
-import { parentOf } from './path.ts';
+import { isAtOrBelow, parentOf } from './path.ts';
 import type { Leaf, TreeName } from './state-content.ts';
 
 export type TreeCommand = Extract<ContentCommand, { readonly tree: TreeName }>;
@@ -24,6 +24,10 @@ export function combineCommands(commands: readonly TreeCommand[]): NetChange {
   if (commands.length === 1 && only !== undefined) return netChangeOf(only);
   if (commands.every((command) => command.type === 'merge'))
     return { cleared: [], removed: [], leaves: eachOnce(commands.flatMap(({ leaves }) => leaves)) };
+  if (replaceSiblings(commands)) {
+    const leaves = commands.flatMap((command) => eachOnce(command.leaves));
+    return { cleared: commands.map(({ path }) => path), removed: [], leaves };
+  }
   // The numbers are indexes in `commands`: of the last command that cleared the path, or that set the leaf.
   const cleared = new Map<string, number>();
   const removed = new Set<string>();
@@ -49,6 +53,18 @@ export function combineCommands(commands: readonly TreeCommand[]): NetChange {
       .filter(([path, { setBy }]) => !isCleared(path, setBy))
       .map(([path, { value }]) => [path, value]),
   };
+}
+
+type Replace = Extract<TreeCommand, { readonly type: 'replace' }>;
+
+/** Whether each command replaces another child of one branch, as in a batch of hosts. None then affects another. */
+function replaceSiblings(commands: readonly TreeCommand[]): commands is readonly Replace[] {
+  if (!commands.every((command) => command.type === 'replace')) return false;
+  const paths = new Set(commands.map(({ path }) => path));
+  const areSiblings = paths.size === commands.length && new Set(paths.values().map(parentOf)).size === 1;
+  return (
+    areSiblings && commands.every(({ path, leaves }) => leaves.every(([leaf]) => isAtOrBelow(leaf, path)))
+  );
 }
 
 function netChangeOf(command: TreeCommand): NetChange {

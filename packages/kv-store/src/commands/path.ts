@@ -70,7 +70,9 @@ export function joinPath(parent: string, below: string): string {
 /** The path one level up; null for the root. */
 export function parentOf(path: string): string | null {
   if (path === ROOT) return null;
-  const slash = path.lastIndexOf('/');
+  // `lastIndexOf` is a call into V8's runtime.
+  let slash = path.length - 1;
+  while (slash >= 0 && path[slash] !== '/') slash -= 1;
   return slash === 0 ? ROOT : path.slice(0, slash);
 }
 

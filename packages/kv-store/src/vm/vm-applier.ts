@@ -60,6 +60,8 @@ export class VmApplier implements VmFeatures {
   readonly #tenantUndo: TenantUndo;
   /** All clients that have, or had until this write, a mapping, rules or a host. Reads every row. */
   readonly #allClients: Database.Statement<[], string>;
+  /** Only for estimates, because it does not verify a miss. */
+  readonly #hostText: Database.Statement<[name: string], string>;
 
   constructor(db: Database.Database, limits: LargeLimits) {
     this.#limits = limits;
@@ -71,6 +73,9 @@ export class VmApplier implements VmFeatures {
     this.#exposure = new HostExposure(db);
     this.#tenants = new TenantApplier(db, this.#records, this.#clients, limits.names);
     this.#tenantUndo = new TenantUndo(db);
+    this.#hostText = db
+      .prepare<[string], string>("SELECT value FROM registry WHERE kind = 'host' AND name = ?")
+      .pluck();
     this.#allClients = db
       .prepare<[], string>(
         `${MAPPED_CLIENTS} UNION SELECT host FROM rules
@@ -193,7 +198,7 @@ export class VmApplier implements VmFeatures {
     if (command.type === 'setNetwork' && this.#tenants.concern([command]))
       return this.#rowsOfHosts(indexName(command.name, ''));
     if (command.type === 'enrollHost') return ROWS_PER_HOST * command.nics.length;
-    const present = stored.host(command.name)?.addresses ?? [];
+    const present: string[] = JSON.parse(this.#hostText.get(command.name) ?? '{}').addresses ?? [];
     const given = command.type === 'putHost' ? command : undefined;
     const grants = [given, present[0] === undefined ? undefined : this.#clients.grant(present[0])];
     const rowsPerAddress = grants.reduce(

@@ -56,12 +56,14 @@ export class LargeEdits {
   readonly #db: Database.Database;
   readonly #tree: TreeName;
   readonly #limits: LargeLimits;
+  readonly #any: Database.Statement<[from: string, to: string]>;
   readonly #measure: Database.Statement<[from: string, to: string, maxRows: number], RowSum>;
 
   constructor(db: Database.Database, tree: TreeName, limits: LargeLimits) {
     this.#db = db;
     this.#tree = tree;
     this.#limits = limits;
+    this.#any = db.prepare(`SELECT 1 FROM main.${tree} WHERE path >= ? AND path < ? LIMIT 1`);
     // With a bare parameter as its limit, SQLite would compile the statement again for each call.
     this.#measure = db.prepare(
       `SELECT count(*) AS rows, coalesce(sum(bytes), 0) AS bytes FROM (
@@ -72,7 +74,9 @@ export class LargeEdits {
 
   /** Measures at most `maxRows` rows below a path. */
   measure(path: string, maxRows: number): RowSum {
-    return this.#measureRange(rangeBelow(path), maxRows);
+    const range = rangeBelow(path);
+    // Most paths have no rows below them, and the sum costs three times as much as this query.
+    return this.#any.get(range.from, range.to) ? this.#measureRange(range, maxRows) : { rows: 0, bytes: 0 };
   }
 
   /**

@@ -14,12 +14,14 @@ export type RuleCommand = Extract<ContentCommand, { readonly type: 'setRules' | 
  */
 export class RuleTable {
   readonly #rulesOf: RulesLookup;
+  readonly #added: RowInserter<[host: string, rules: string, version: number]>;
   readonly #set: RowInserter<[host: string, rules: string, version: number]>;
   readonly #remove: Database.Statement<[host: string]>;
   readonly #touchAll: Database.Statement<[version: number]>;
 
   constructor(db: Database.Database) {
     this.#rulesOf = prepareRulesLookup(db);
+    this.#added = new RowInserter(db, 'rules');
     this.#set = new RowInserter(db, 'rules', { replaces: true });
     this.#remove = db.prepare('DELETE FROM main.rules WHERE host = ?');
     this.#touchAll = db.prepare('UPDATE main.rules SET version = ?');
@@ -33,7 +35,7 @@ export class RuleTable {
       const after = rules === null ? undefined : encodeRules(rules);
       if (before === after) continue;
       if (after === undefined) this.#remove.run(host);
-      else this.#set.insert(host, after, version);
+      else (before === undefined ? this.#added : this.#set).insert(host, after, version);
       // The fourth item, 1, marks a removal.
       prior?.note(after === undefined ? ['rules', host, before ?? null, 1] : ['rules', host, before ?? null]);
       changed.push(host);

@@ -6,6 +6,7 @@ import type { Version } from '../../commands/version.ts';
 import { verifyRow } from '../checksums/row-checksums.ts';
 import { RowInserter } from '../checksums/row-inserter.ts';
 import type { PriorValues, Recording } from '../history/prior-values.ts';
+import { Ancestors } from './ancestors.ts';
 import type { ChangedLeaves, TreeChange } from './change.ts';
 import { Deletions } from './deletions.ts';
 import { LargeEdits, type LargeLimits, type RestoredRows } from './large-edits.ts';
@@ -17,6 +18,8 @@ interface Edit {
   /** The new value; undefined if the row is removed. */
   readonly value: string | undefined;
 }
+
+const MAX_FILLED = 1000;
 
 type Edits = Map<string, Edit>;
 
@@ -41,6 +44,10 @@ export class Tree {
   readonly #set: RowInserter<Row>;
   /** What `overwrites` has read, so that the following `apply` need not read it again. */
   #lastRead: { readonly leaf: Leaf; readonly row: Row | undefined } | null = null;
+  /** The exact number of rows below the paths of the last `rowsClearedBy`. Cleared before any row changes. */
+  readonly #measured = new Map<string, number>();
+  /** The branches for which `isFilled` has been true since the last removal of rows. */
+  readonly #filled = new Set<string>();
 
   constructor(db: Database.Database, table: TreeName, limits: LargeLimits) {
     this.#name = table;
@@ -57,11 +64,13 @@ export class Tree {
     if (commands.length === 0) return 0;
     let rows = 0;
     let bytes = 0;
+    this.#forgetMeasured();
     for (const path of combineCommands(commands).cleared) {
       const sum = this.#large.measure(path, this.#limits.rows + 1);
       rows += sum.rows;
       bytes += sum.bytes;
       if (rows > this.#limits.rows || bytes > this.#limits.bytes) return Infinity;
+      this.#measured.set(path, sum.rows);
     }
     return rows;
   }
@@ -70,6 +79,18 @@ export class Tree {
   overwrites(leaf: Leaf): boolean {
     this.#lastRead = { leaf, row: this.#rowAt(leaf[0]) };
     return this.#lastRead.row?.[1] === 0;
+  }
+
+  /**
+   * Like `hasRowsBelow`, but remembers the result, because most writes add to a few branches. Call it
+   * only before a write changes rows, so that the rollback of a preview cannot make the result wrong.
+   */
+  isFilled(path: string): boolean {
+    if (this.#filled.has(path)) return true;
+    if (this.hasRowsBelow(path) === 0) return false;
+    if (this.#filled.size === MAX_FILLED) this.#filled.clear();
+    this.#filled.add(path);
+    return true;
   }
 
   /**
@@ -82,14 +103,17 @@ export class Tree {
     const { version, prior } = recording;
     const branches = this.#newBranches(netChange);
     if (branches !== null) return this.#addBranches(branches, netChange.leaves, recording);
+    const removesAny = netChange.cleared.length > 0 || netChange.removed.length > 0;
+    if (removesAny && this.#filled.size > 0) this.#filled.clear();
     const isLarge = (prior === null || prior.takesMany) && this.#removesMany(netChange);
     if (isLarge) return this.#applyLarge(netChange, recording);
     const edits = this.#plan(netChange, prior);
+    const clearsBranches = netChange.cleared.some((path) => this.#measuredBelow(path) !== 0);
+    this.#forgetMeasured();
     if (edits.size === 0) return null;
     const clearsOnly = netChange.leaves.length === 0 && netChange.removed.length === 0;
-    const removesAny = netChange.cleared.length > 0 || netChange.removed.length > 0;
     if (prior !== null && removesAny) this.#noteRemoved(edits, prior);
-    if (clearsOnly) for (const path of netChange.cleared) this.#removeWithBelow(path);
+    if (clearsOnly && clearsBranches) for (const path of netChange.cleared) this.#removeWithBelow(path);
     else this.#write(edits, version);
     if (removesAny && recording.notesDeletions) this.#recordDeletions(edits, new Set(), version);
     if (recording.isStrict && !removesAny) return this.#refreshEdited(edits, new Set(), version);
@@ -103,6 +127,7 @@ export class Tree {
    */
   putBack(removedBy: Version, area: string, { version, prior }: Recording): TreeChange | null {
     if (!this.#large.hasAside(removedBy)) return null;
+    this.#forgetMeasured();
     prior?.keepNothing();
     const { from, to } = rangeBelow(area);
     const present = new Map(
@@ -145,9 +170,16 @@ export class Tree {
     return { paths: [...appeared, ...shownBefore], appeared: appeared.length };
   }
 
+  #measuredBelow(path: string): number | undefined {
+    return this.#measured.size === 0 ? undefined : this.#measured.get(path);
+  }
+
+  #forgetMeasured(): void {
+    if (this.#measured.size > 0) this.#measured.clear();
+  }
+
   #isBranchEmpty(path: string): boolean {
-    const { from, to } = rangeBelow(path);
-    return this.#statements.isBranchEmpty.get(path, from, to) === 1;
+    return this.hasRowsBelow(path) === 0 && !this.hasRow(path);
   }
 
   /**
@@ -176,15 +208,13 @@ export class Tree {
    * Inserts the leaves of empty branches, without a lookup for each row. This is the usual case when a new host is
    * added together with its data.
    */
-  #addBranches(branches: string[], leaves: readonly Leaf[], { version, prior }: Recording): ChangedLeaves {
-    const parents = new Set<string>();
-    let last: string | null = null;
-    for (const [path] of leaves) {
-      const parent = parentOf(path);
-      if (parent === last) continue;
-      last = parent;
-      for (let at = parent; at !== null && !parents.has(at); at = parentOf(at)) parents.add(at);
-    }
+  #addBranches(
+    branches: string[],
+    leaves: readonly Leaf[],
+    { version, prior, isStrict }: Recording,
+  ): ChangedLeaves {
+    this.#forgetMeasured();
+    const parents = new Ancestors(leaves);
     const appeared: string[] = [];
     this.#added.discard();
     for (const [path, value] of leaves) {
@@ -194,6 +224,7 @@ export class Tree {
       if (!isHidden) appeared.push(path);
     }
     this.#added.flush();
+    if (isStrict) return { paths: appeared, appeared: appeared.length };
     const newlyHidden = this.#refreshHidden(this.#nearestAbove(branches), version).map(([path]) => path);
     return { paths: [...appeared, ...newlyHidden], appeared: appeared.length };
   }
@@ -202,7 +233,7 @@ export class Tree {
   #removesMany({ cleared, leaves }: NetChange): boolean {
     let left = this.#limits.rows + leaves.length;
     return cleared.some((path) => {
-      left -= this.#large.measure(path, left + 1).rows;
+      left -= this.#measuredBelow(path) ?? this.#large.measure(path, left + 1).rows;
       return left < 0;
     });
   }
@@ -215,6 +246,7 @@ export class Tree {
     { cleared, removed, leaves }: NetChange,
     { version, prior, notesDeletions }: Recording,
   ): TreeChange {
+    this.#forgetMeasured();
     const namedPaths = new Set([...cleared, ...removed, ...leaves.map(([path]) => path)]);
     const edits = this.#plan({ cleared: [], removed: [...cleared, ...removed], leaves }, prior);
     if (prior !== null) this.#noteRemoved(edits, prior);
@@ -267,8 +299,9 @@ export class Tree {
 
   #planClear(edits: Edits, path: string): void {
     this.#planRemoval(edits, path);
+    if (this.#measuredBelow(path) === 0) return;
     const { from, to } = rangeBelow(path);
-    for (const row of this.#statements.rowsBetween.iterate(from, to)) {
+    for (const row of this.#statements.rowsBetween.all(from, to)) {
       edits.set(row.path, { before: row.hidden, value: undefined });
     }
   }
@@ -294,11 +327,13 @@ export class Tree {
   }
 
   #write(edits: Edits, version: Version): void {
+    this.#added.discard();
     this.#set.discard();
-    for (const [path, { before = 0, value }] of edits) {
+    for (const [path, { before, value }] of edits) {
       if (value === undefined) this.#statements.remove.run(path);
-      else this.#set.add(path, before, value, version);
+      else (before === undefined ? this.#added : this.#set).add(path, before ?? 0, value, version);
     }
+    this.#added.flush();
     this.#set.flush();
   }
 
@@ -376,6 +411,7 @@ export class Tree {
   }
 
   hasRowsBelow(path: string): 0 | 1 {
+    if (this.#measuredBelow(path) === 0) return 0;
     const { from, to } = rangeBelow(path);
     return this.#statements.anyBetween.get(from, to) === undefined ? 0 : 1;
   }
@@ -393,12 +429,6 @@ function prepareStatements(db: Database.Database, table: TreeName) {
     anyBetween: db.prepare<[from: string, to: string], unknown>(
       `SELECT 1 FROM ${table} WHERE path >= ? AND path < ? LIMIT 1`,
     ),
-    isBranchEmpty: db
-      .prepare<[path: string, from: string, to: string], 0 | 1>(
-        `SELECT NOT EXISTS (SELECT 1 FROM ${table} WHERE path = ?)
-           AND NOT EXISTS (SELECT 1 FROM ${table} WHERE path >= ? AND path < ?)`,
-      )
-      .pluck(),
     setHidden: db.prepare<[hidden: number, version: number, path: string]>(
       `UPDATE main.${table} SET hidden = ?, version = ? WHERE path = ?`,
     ),

@@ -18,17 +18,18 @@ export function needsAdmin(host: string): HostConflict {
 
 /** The first host that a planned write changes, and that has an identity before or after the write. */
 export function findGuardedHost(hosts: HostEdits, grants: PlannedGrants): string | null {
-  const { stored } = hosts.records;
+  const { records } = hosts;
+  const { stored } = records;
   const hasIdentity = (name: string) => stored.host(name)?.identity !== undefined;
-  for (const { kind, name } of hosts.records.changed()) {
+  for (const { kind, name, stored: before } of records.changed()) {
     // An address that is released and bound again leaves the host's record unchanged, but has a new address lease.
-    const owner = kind === 'address' ? stored.binding(name)?.host : undefined;
+    const owner = kind === 'address' && before !== null ? stored.binding(name)?.host : undefined;
     if (owner !== undefined && hasIdentity(owner)) return owner;
     if (kind !== 'host' && kind !== 'file' && kind !== 'session') continue;
     const [host = name] = name.split('/', 1);
-    if (hasIdentity(host) || hosts.host(host)?.identity !== undefined) return host;
+    if (listsIdentity(records.before('host', host)) || listsIdentity(records.get('host', host))) return host;
   }
-  if (stored.names('identity', { limit: 1 }).length === 0) return null;
+  if (!records.mayHave('identity')) return null;
   // The mappings and rules of such a host's addresses are guarded too. A change of them can even release the address.
   const clients = new Set(grants.commands.flatMap(clientsOf));
   if (grants.commands.some((one) => 'tree' in one && one.tree === 'mapping' && clearsNetwork(one)))
@@ -40,6 +41,10 @@ export function findGuardedHost(hosts: HostEdits, grants: PlannedGrants): string
     if (!isSameGrant(hosts.rows.grant(client), grants.get(client))) return host;
   }
   return null;
+}
+
+function listsIdentity(record: string | null): boolean {
+  return record?.includes('"identity":') === true && JSON.parse(record).identity !== undefined;
 }
 
 function clientsOf(command: ContentCommand): readonly string[] {

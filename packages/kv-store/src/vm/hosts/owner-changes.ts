@@ -32,7 +32,8 @@ export function findOwnerChanges(
       if (before.tenure !== after?.tenure) return false;
       return !remapped.has(client) || stored.host(before.host)?.isRegistered === true;
     };
-    if (before === null && stored.row('unnamed', client) === undefined) claimed.push(client);
+    const wasUnnamed = () => hosts.records.mayHave('unnamed') && stored.row('unnamed', client) !== undefined;
+    if (before === null && !wasUnnamed()) claimed.push(client);
     else if (!keepsOwner()) released.push(client);
   }
   return ownerChanges(released, claimed);

@@ -364,7 +364,11 @@ export class HostPlan {
   }
 
   #filesOf(owner: string): readonly string[] {
-    return this.#files.get(owner) ?? this.#hosts.records.stored.files(owner).map(({ name }) => name);
+    const { records } = this.#hosts;
+    return (
+      this.#files.get(owner) ??
+      (records.mayHave('file') ? records.stored.files(owner).map(({ name }) => name) : [])
+    );
   }
 
   #setFiles(owner: string, files: NonNullable<PutHost['files']>): void {

@@ -66,6 +66,8 @@ export function findMissingProfile(
 /** Checks a planned write against the two rules for profiles that are described at the top of this file. */
 export function findProfileConflict(edits: HostEdits, grants: PlannedGrants): HostConflict | null {
   const rows = edits.records.changed();
+  const isUnused = !edits.records.mayHave('profile');
+  if (isUnused && !rows.some(({ kind, value }) => kind === 'network' || mayHaveProfiles(value))) return null;
   // Most writes concern no profile, and a large registration must not parse all its records again.
   const changed = changedRecordsOf(
     rows.filter(

@@ -29,6 +29,9 @@ export class RecordEdits {
   #edits: Edit[] = [];
   /** Indexed by kind and then by name, because a combined key would have to be copied and hashed for each lookup. */
   readonly #byName = new Map<RowKind, Map<string, Edit>>();
+  /** See `mayHave`. True never becomes false again, so a rollback cannot make an item wrong. */
+  readonly #usedKinds = new Map<RowKind, boolean>();
+  readonly #any: Database.Statement<[kind: string]>;
   readonly #added: RowInserter<[kind: string, name: string, version: number, touched: number, value: string]>;
   readonly #remove: Database.Statement<[kind: string, name: string]>;
   readonly #touch: Database.Statement<[version: number, kind: string, name: string]>;
@@ -37,9 +40,21 @@ export class RecordEdits {
   constructor(db: Database.Database, onHostChanged: (name: string) => void) {
     this.stored = new RegistryView(db);
     this.#onHostChanged = onHostChanged;
+    this.#any = db.prepare('SELECT 1 FROM main.registry WHERE kind = +? LIMIT 1');
     this.#added = new RowInserter(db, 'registry', { replaces: true });
     this.#remove = db.prepare('DELETE FROM main.registry WHERE kind = ? AND name = ?');
     this.#touch = db.prepare('UPDATE main.registry SET touched = ? WHERE kind = ? AND name = ?');
+  }
+
+  /**
+   * Returns false only if the table has no row of this kind, so that a feature that is not used costs no lookups. That
+   * result is verified once, like any other miss. It does not cover reports, which `ReportTable` writes.
+   */
+  mayHave(kind: RowKind): boolean {
+    return this.#usedKinds.getOrInsertComputed(
+      kind,
+      () => this.#any.get(kind) !== undefined || this.stored.names(kind, { limit: 1 }).length > 0,
+    );
   }
 
   get(kind: RowKind, name: string): string | null {
@@ -73,8 +88,8 @@ export class RecordEdits {
    * remove it before then.
    */
   mark(kind: IndexKind, name: string, isPresent: boolean): void {
-    if (isPresent) this.#added.add(kind, name, 0, 0, '');
-    else this.#remove.run(kind, name);
+    if (isPresent) this.#add(kind, name, 0, '');
+    else if (this.mayHave(kind)) this.#remove.run(kind, name);
   }
 
   /** The rows that differ from the stored ones. */
@@ -96,7 +111,7 @@ export class RecordEdits {
       if (value === stored) {
         if (isTouched) this.#touch.run(version, kind, name);
       } else if (value === null) this.#remove.run(kind, name);
-      else if (stored === null) this.#added.add(kind, name, version, version, value);
+      else if (stored === null) this.#add(kind, name, version, value);
       else this.#added.insert(kind, name, version, version, value);
       if (kind === 'host' && stored !== null && value !== stored) this.#onHostChanged(name);
     }
@@ -110,11 +125,16 @@ export class RecordEdits {
     this.#added.discard();
   }
 
+  #add(kind: RowKind, name: string, version: number, value: string): void {
+    this.#usedKinds.set(kind, true);
+    this.#added.add(kind, name, version, version, value);
+  }
+
   #editOf(kind: RowKind, name: string): Edit {
     const edits = this.#byName.getOrInsertComputed(kind, () => new Map());
     let edit = edits.get(name);
     if (edit === undefined) {
-      const stored = this.stored.row(kind, name)?.value ?? null;
+      const stored = this.mayHave(kind) ? (this.stored.row(kind, name)?.value ?? null) : null;
       edit = { kind, name, stored, value: stored };
       edits.set(name, edit);
       this.#edits.push(edit);
