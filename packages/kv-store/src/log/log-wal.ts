@@ -29,6 +29,8 @@ export class LogWal {
   /** The last mark that `saveSyncMark` wrote. */
   #idleMark: Buffer | null = null;
   #keepsFlag = false;
+  /** Null while the next write may restart the WAL, which it does only after a checkpoint. */
+  #salt: Buffer | null = null;
 
   constructor(file: string, db: Database.Database, options: LogWalOptions) {
     this.#file = file;
@@ -37,7 +39,7 @@ export class LogWal {
     this.#error = options.error;
     this.#checkpoints = new Checkpoints(db);
     this.#sync = new WalSync(file);
-    this.marks = new SyncMarks(db, () => ({ salt: this.#sync.readSalt(), frames: this.#checkpoints.pages }));
+    this.marks = new SyncMarks(db, () => this.#readEnd());
   }
 
   /** Call it after each batch of entries. */
@@ -84,6 +86,7 @@ export class LogWal {
   checkpoint(needsWal = this.#keepsFlag): void {
     if (this.#sync.isRunning) return;
     unlessFull(() => this.#error.attempt(() => this.#setFlag(needsWal)), undefined);
+    this.#salt = null;
     this.#error.attempt(() => this.#checkpoints.run());
     unlessFull(() => this.#error.attempt(() => this.#setFlag(false)), undefined);
   }
@@ -94,6 +97,7 @@ export class LogWal {
     const bytes = this.#error.run(() => Math.min(statSync(`${this.#file}-wal`).size, RESERVED_WAL_BYTES));
     const vacuum = () => {
       this.#error.attempt(() => this.#setFlag(false));
+      this.#salt = null;
       this.#error.attempt(() => vacuumLog(this.#db, this.#checkpoints));
       write();
     };
@@ -118,6 +122,13 @@ export class LogWal {
     } finally {
       this.#sync.close();
     }
+  }
+
+  #readEnd(): { readonly salt: Buffer; readonly frames: number } {
+    const frames = this.#checkpoints.pages;
+    const salt = this.#salt ?? this.#sync.readSalt();
+    if (this.#salt === null && frames > 0 && this.#checkpoints.copiedPages === 0) this.#salt = salt;
+    return { salt, frames };
   }
 
   #setFlag(isFlagged: boolean): void {
