@@ -1,6 +1,6 @@
 import { chmodSync, existsSync, renameSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
-import { encodePosition, type Position, type PositionRow, SAVE_POSITION } from './apply/tables/position.ts';
+import { type Position, prepareSavePosition } from './apply/tables/position.ts';
 import { STATE_FORMAT } from './apply/tables/state-schema.ts';
 import { version } from './commands/version.ts';
 import { openForWriting } from './files/database.ts';
@@ -50,12 +50,8 @@ export function createPlaceholder(
     // A crash needs no rollback, because the next start removes the file.
     const db = openForWriting(file, STATE_FORMAT, { busyTimeoutMs: 0, pragmas: SCRATCH_PRAGMAS });
     try {
-      const row = encodePosition({
-        ...position,
-        versionFloor: position.version,
-        historyStart: position.version,
-      });
-      namingFile(file, () => db.prepare<PositionRow>(SAVE_POSITION).run(...row));
+      const saved = { ...position, versionFloor: position.version, historyStart: position.version };
+      namingFile(file, () => prepareSavePosition(db)(saved));
     } finally {
       db.close();
     }

@@ -9,11 +9,10 @@ import { restoredLeaseSettings } from './apply/leases/lease-rows.ts';
 import { SettingsTable } from './apply/settings/settings-table.ts';
 import {
   decodePosition,
-  encodePosition,
   type Position,
   type PositionRow,
+  prepareSavePosition,
   READ_POSITION,
-  SAVE_POSITION,
 } from './apply/tables/position.ts';
 import { DROP_MANIFEST, STATE_FORMAT } from './apply/tables/state-schema.ts';
 import { convertLayout } from './apply/tables/table-layout.ts';
@@ -178,6 +177,6 @@ function resetPosition(db: Database.Database, plan: RestorePlan): Position {
     versionFloor: next,
     historyStart: lastTrimmedVersion ?? before.historyStart,
   };
-  db.prepare<PositionRow>(SAVE_POSITION).run(...encodePosition(position));
+  prepareSavePosition(db)(position);
   return position;
 }

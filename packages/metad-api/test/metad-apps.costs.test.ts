@@ -49,8 +49,8 @@ const LOCAL = { applies: 0, barriers: 0, proposals: 0 };
 test('a small write', async () => {
   const { node, expectCosts } = await fleet();
   const write = (value: string) => () => node.write('PUT', '/v1/data/app/release', value);
-  await expectCosts(write('new'), { ...ONE_PROPOSAL, reads: 0, applies: 11 });
-  await expectCosts(write('changed'), { ...ONE_PROPOSAL, reads: 0, applies: 8 });
+  await expectCosts(write('new'), { ...ONE_PROPOSAL, reads: 0, applies: 9 });
+  await expectCosts(write('changed'), { ...ONE_PROPOSAL, reads: 0, applies: 7 });
   const executed = recordStatements();
   await write('again')();
   expect(executed.filter(({ isReader }) => isReader)).toEqual([]);
@@ -59,7 +59,7 @@ test('a small write', async () => {
 test('a registration with 12 values', async () => {
   const { node, expectCosts } = await fleet();
   const register = () => node.write('PUT', '/v1/hosts/host-3', hostOf(3));
-  await expectCosts(register, { ...ONE_PROPOSAL, reads: 2, applies: 23 });
+  await expectCosts(register, { ...ONE_PROPOSAL, reads: 2, applies: 21 });
 });
 
 test('an enrollment, and the later reads of its VM', async () => {
@@ -71,7 +71,7 @@ test('an enrollment, and the later reads of its VM', async () => {
     const response = await node.metadata('/latest/user-data', { client: '52:54:00:00:00:01@red' });
     expect(await response.text()).toBe('base');
   };
-  await expectCosts(read, { barriers: 1, proposals: 1, reads: 50, applies: 39 });
+  await expectCosts(read, { barriers: 1, proposals: 1, reads: 50, applies: 32 });
   await expectCosts(read, { ...LOCAL, barriers: 1, reads: 0 });
 });
 

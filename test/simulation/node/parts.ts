@@ -1,4 +1,4 @@
-import type { NodeIdentity } from '@metad/kv-store';
+import { encodeCommand, type NodeIdentity } from '@metad/kv-store';
 import type { StateView } from '@metad/kv-store/internal';
 import type { LogIndex, Message, NodeId } from '@metad/raft-core';
 import { Admissions } from '../../../packages/cluster-api/src/invited-learners/admissions.ts';
@@ -352,7 +352,7 @@ export class Parts {
       quota: new StateQuota({ runtime, maxBytes: PLENTY_BYTES, usedBytes: () => store.state.bytes }),
       maxEntryBytes: 2 ** 21,
       // Some writes are large, and some fill the backlog only together.
-      rowsOf: ({ byteLength }) => [1, 1, 1, 1, 1000, 9000, Infinity][byteLength % 7] ?? 1,
+      rowsOf: (command) => [1, 1, 1, 1, 1000, 9000, Infinity][encodeCommand(command).byteLength % 7] ?? 1,
       nextLeaseEndInMs: () => store.state.nextLeaseEndInMs,
       proposeTimeoutMs: runtime.world.profile.patienceTicks * TICK,
       maxUndoBytes: 0,

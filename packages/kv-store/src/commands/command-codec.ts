@@ -152,6 +152,12 @@ export function stampWrite(command: Uint8Array, stamp: Stamp): void {
   if (command[0] !== BARE_FORMAT && stampOf(command).time === 0) writeStamp(command, stamp);
 }
 
+/** Returns what `decodeCommand` would, for a command that was decoded from these bytes before they were stamped. */
+export function withStampOf(bytes: Uint8Array, command: Command): Command {
+  if (command.type !== 'write') return command;
+  return { ...command, ...stampOf(bytes[0] === TAGGED_FORMAT ? untagged(bytes) : bytes) };
+}
+
 function stampOf(write: Uint8Array): Stamp {
   const view = viewOf(write);
   const undoBytes = write[0] === FIRST_LEVEL_FORMAT ? null : view.getFloat64(UNDO_BYTES_OFFSET);

@@ -4,14 +4,7 @@ import { ChecksumWriter } from '../apply/checksums/checksum-writer.ts';
 import { addSecondIndexes } from '../apply/checksums/second-indexes.ts';
 import { CommandApplier, type StateLimits } from '../apply/command-applier.ts';
 import type { AppliedBatch, Change, OwnerChanges } from '../apply/tables/change.ts';
-import {
-  advance,
-  type Effect,
-  encodePosition,
-  type Position,
-  type PositionRow,
-  SAVE_POSITION,
-} from '../apply/tables/position.ts';
+import { advance, type Effect, type Position, prepareSavePosition } from '../apply/tables/position.ts';
 import type { Command, WriteResult } from '../commands/command.ts';
 import { isSlowToDecode } from '../commands/command-codec.ts';
 import { WRITE_FORMAT } from '../commands/command-table.ts';
@@ -31,15 +24,22 @@ export interface AppliedEntries {
   readonly results: readonly WriteResult[];
 }
 
+/** Returns the command of an entry if the caller has decoded it already, as a leader has. Its stamp may be missing. */
+export type DecodedCommands = (entry: Entry) => Command | undefined;
+
 /** Applies a batch of entries in one transaction, and tracks the position. `StateMachine` chooses the thread. */
 export class BatchApplier {
   readonly #file: string;
   readonly #db: Database.Database;
   readonly #limits: StateLimits;
   readonly #pausesAtComparison: () => boolean;
-  readonly #savePosition: Database.Statement<PositionRow>;
+  readonly #savePosition: ReturnType<typeof prepareSavePosition>;
   readonly #applyAll: Database.Transaction<
-    (entries: readonly Entry[], stopsAtLarge: boolean) => [Position, AppliedEntries]
+    (
+      entries: readonly Entry[],
+      stopsAtLarge: boolean,
+      decoded?: DecodedCommands,
+    ) => [Position, AppliedEntries]
   >;
   readonly #checksums: ChecksumWriter;
   #vm: VmApplier;
@@ -57,9 +57,9 @@ export class BatchApplier {
     this.#checksums = new ChecksumWriter(db);
     this.#vm = new VmApplier(db, limits.large);
     this.#commands = new CommandApplier(db, limits, this.#vm);
-    this.#savePosition = db.prepare(SAVE_POSITION);
-    this.#applyAll = db.transaction((entries, stopsAtLarge) =>
-      this.#checksums.track(() => this.#applyRows(entries, stopsAtLarge)),
+    this.#savePosition = prepareSavePosition(db);
+    this.#applyAll = db.transaction((entries, stopsAtLarge, decoded) =>
+      this.#checksums.track(() => this.#applyRows(entries, stopsAtLarge, decoded)),
     );
     this.#position = readPosition(file, db);
     this.#isSealed = checkSeal(file, db, this.#position);
@@ -77,8 +77,8 @@ export class BatchApplier {
     return this.#position;
   }
 
-  apply(entries: readonly Entry[], stopsAtLarge: boolean): AppliedEntries {
-    const [position, result] = this.#applyAll.immediate(entries, stopsAtLarge);
+  apply(entries: readonly Entry[], stopsAtLarge: boolean, decoded?: DecodedCommands): AppliedEntries {
+    const [position, result] = this.#applyAll.immediate(entries, stopsAtLarge, decoded);
     this.#position = position;
     this.#isSealed = false;
     return result;
@@ -101,21 +101,25 @@ export class BatchApplier {
   }
 
   /** Returns the entry's command, unless that is slow to decode, and its work. The work of a large entry is Infinity. */
-  measure(entry: Entry, before = this.#position): [command: Command | null, rows: number] {
+  measure(entry: Entry, before = this.#position, decoded?: Command): [command: Command | null, rows: number] {
     if (entry.payload.type === 'command' && isSlowToDecode(entry.payload.data)) return [null, Infinity];
-    const command = readCommand(entry, before, this.#file);
+    const command = readCommand(entry, before, this.#file, decoded);
     if (command?.type === 'compareRows' && this.#pausesAtComparison()) return [command, Infinity];
     return [command, command === null ? 0 : this.#commands.rowsOf(command, before)];
   }
 
-  #applyRows(entries: readonly Entry[], stopsAtLarge: boolean): [Position, AppliedEntries] {
+  #applyRows(
+    entries: readonly Entry[],
+    stopsAtLarge: boolean,
+    decoded?: DecodedCommands,
+  ): [Position, AppliedEntries] {
     const changes: Change[] = [];
     const owners: OwnerChanges[] = [];
     const results: WriteResult[] = [];
     let position = this.#position;
     let rowsLeft = this.#limits.large.rows;
     for (const entry of entries) {
-      const [measured, rows] = stopsAtLarge ? this.measure(entry, position) : [null, 0];
+      const [measured, rows] = stopsAtLarge ? this.measure(entry, position, decoded?.(entry)) : [null, 0];
       rowsLeft -= rows;
       if (rowsLeft < 0) break;
       const command = measured ?? readCommand(entry, position, this.#file);
@@ -134,7 +138,7 @@ export class BatchApplier {
       position = advance(position, entry, effect.updates);
     }
     if (this.#isSealed) this.#db.exec(DROP_SEAL);
-    this.#savePosition.run(...encodePosition(position, this.#position));
+    this.#savePosition(position, this.#position);
     if (position.featureLevel >= ROW_CHECKSUMS_LEVEL && !this.#checksums.isEnabled) this.#checksums.enable();
     if (position.featureLevel >= SECOND_INDEXES_LEVEL && this.#position.featureLevel < SECOND_INDEXES_LEVEL)
       addSecondIndexes(this.#db);

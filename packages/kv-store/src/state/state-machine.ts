@@ -23,8 +23,7 @@ import {
   STATE_WORKER_CONNECTION,
 } from '../apply/tables/state-schema.ts';
 import { ERASED_SETTING } from '../commands/admin.ts';
-import type { WriteCommand, WriteResult } from '../commands/command.ts';
-import { decodeCommand, isSlowToDecode } from '../commands/command-codec.ts';
+import type { Command, WriteCommand, WriteResult } from '../commands/command.ts';
 import { COMPARISON_LEVEL } from '../commands/feature-level.ts';
 import { type Version, version } from '../commands/version.ts';
 import { checkPages, limitCache, openAgain, openForWriting } from '../files/database.ts';
@@ -33,7 +32,7 @@ import { syncFile, syncFileAsync, watchDatabase } from '../files/durable-file.ts
 import { StickyError } from '../files/sticky-error.ts';
 import { damagedError, isFull, isLocked, namingFile } from '../files/store-error.ts';
 import { reserveWalIndex, rewriteWal } from '../files/wal-files.ts';
-import { type AppliedEntries, BatchApplier } from './batch-applier.ts';
+import { type AppliedEntries, BatchApplier, type DecodedCommands } from './batch-applier.ts';
 import { LargeJobs } from './large-jobs.ts';
 import { writeSeal } from './position-seal.ts';
 import type { PreviewOptions } from './preview.ts';
@@ -245,11 +244,8 @@ export class StateMachine {
    * Estimates the work of applying a valid command now. See {@link CommandSize.rowsOf}.
    * @internal
    */
-  rowsOf(command: Uint8Array): number {
-    if (isSlowToDecode(command)) return Infinity;
-    return this.#error.run(() =>
-      this.#batches.commands.rowsOf(decodeCommand(command), this.#batches.position),
-    );
+  rowsOf(command: Command): number {
+    return this.#error.run(() => this.#batches.commands.rowsOf(command, this.#batches.position));
   }
 
   /**
@@ -257,9 +253,9 @@ export class StateMachine {
    * long, alone or together with the entries before it: pass it to `applyLarge`. While a worker runs a preview, or another
    * connection holds the write lock, each entry is treated as large.
    */
-  applyUpToLarge(entries: readonly Entry[]): AppliedEntries {
+  applyUpToLarge(entries: readonly Entry[], decoded?: DecodedCommands): AppliedEntries {
     try {
-      if (!this.#largeJobs.isPreviewing) return this.#apply(entries, true);
+      if (!this.#largeJobs.isPreviewing) return this.#apply(entries, true, decoded);
     } catch (error) {
       if (!isLocked(error)) throw error;
     }
@@ -308,9 +304,7 @@ export class StateMachine {
   async preview(write: WriteCommand, options: PreviewOptions = {}): Promise<Preview> {
     while (this.#largeJobs.isRunning) await this.#largeJobs.ended();
     this.#largeJobs.throwIfClosed();
-    const isLarge =
-      this.#error.run(() => this.#batches.commands.rowsOf(write, this.#batches.position)) === Infinity;
-    return isLarge
+    return this.rowsOf(write) === Infinity
       ? await this.#largeJobs.run<Preview>({ write, options })
       : this.previewHere(write, options);
   }
@@ -421,11 +415,11 @@ export class StateMachine {
     return this.featureLevel >= COMPARISON_LEVEL && !this.#isInWorker && !isInDoubt;
   }
 
-  #apply(entries: readonly Entry[], stopsAtLarge: boolean): AppliedEntries {
+  #apply(entries: readonly Entry[], stopsAtLarge: boolean, decoded?: DecodedCommands): AppliedEntries {
     assert(!this.#largeJobs.isRunning, 'cannot apply entries while a worker thread is writing');
     let result: AppliedEntries;
     try {
-      result = this.#error.attempt(() => this.#batches.apply(entries, stopsAtLarge));
+      result = this.#error.attempt(() => this.#batches.apply(entries, stopsAtLarge, decoded));
     } catch (error) {
       if (!this.#error.hasFailed && !isLocked(error)) this.#batches.reload();
       throw error;

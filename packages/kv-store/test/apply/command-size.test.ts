@@ -31,11 +31,11 @@ test('the work of a write includes the rows that it removes', () => {
   const state = open();
   applyCommands(state, merge('/small', 60), merge('/large', MAX_ROWS + 1));
   const writes = [merge('/a', 7), merge('/a', MAX_ROWS + 1), remove('/small'), remove('/large')];
-  expect(writes.map((one) => state.rowsOf(encodeCommand(one)))).toEqual([7, Infinity, 61, Infinity]);
+  expect(writes.map((one) => state.rowsOf(one))).toEqual([7, Infinity, 61, Infinity]);
 });
 
 test('a long path is as much work as several rows', () => {
-  expect(open().rowsOf(encodeCommand(merge(`/${'a'.repeat(1000)}`, 7)))).toBe(56);
+  expect(open().rowsOf(merge(`/${'a'.repeat(1000)}`, 7))).toBe(56);
 });
 
 test('the work of a write includes the history that its conditions search', () => {
@@ -45,7 +45,7 @@ test('the work of a write includes the history that its conditions search', () =
   applyCommands(state, merge('/other', 3000));
   const rowsIf = (path: string) => {
     const preconditions = [{ type: 'unchangedSince', tree: 'data', path, version } as const];
-    return state.rowsOf(encodeCommand({ ...merge('/a', 1), preconditions }));
+    return state.rowsOf({ ...merge('/a', 1), preconditions });
   };
   // The row of a value has its version, so only a branch needs the history.
   expect([rowsIf('/a/0'), rowsIf('/a')]).toEqual([2, Infinity]);
@@ -62,7 +62,7 @@ test('an undo is as much work as what it restores and what its checks read', () 
     applyCommands(state, { ...command, undoBytes: 1_000_000 });
     return state.version;
   };
-  const rowsOfUndo = (undone: number) => state.rowsOf(encodeCommand(undo(undone)));
+  const rowsOfUndo = (undone: number) => state.rowsOf(undo(undone));
   const mapHosts = (value: string) => {
     const leaves = Array.from({ length: 500 }, (_, i): Leaf => [`/10.0.${i >> 8}.${i & 255}/key`, value]);
     apply(write({ type: 'merge', tree: 'mapping', leaves }));
@@ -96,7 +96,7 @@ test('the work of a write includes the rows of a branch for which the history ha
   applyCommands(state, merge(`/${'x'.repeat(1000)}`, 1100));
   const rowsIf = (path: string) => {
     const preconditions = [{ type: 'unchangedSince', tree: 'data', path, version } as const];
-    return state.rowsOf(encodeCommand({ ...merge('/a', 1), preconditions }));
+    return state.rowsOf({ ...merge('/a', 1), preconditions });
   };
   expect(rowsIf('/small')).toBeLessThan(10);
   expect(rowsIf('/large')).toBe(Infinity);

@@ -74,7 +74,7 @@ export class CallRouter {
     if (call.type !== 'propose') return this.#attempt(call, signal);
     const isLarge = isLargeCommand(call.command) && !this.#isClosed;
     const attempt = isLarge ? this.#executeLarge(call) : this.#attempt(call, signal);
-    return attempt.then((outcome) => this.#handovers?.hold(call.command, outcome) ?? outcome);
+    return attempt.then((outcome) => this.#handovers?.hold(call, outcome) ?? outcome);
   }
 
   /** The client of a large write waits for the usual time, but the attempt stays open for longer. */

@@ -1,11 +1,11 @@
-import { decodeCommand, isSlowToDecode } from '@metad/kv-store/internal';
 import type { LogIndex } from '@metad/raft-core';
 import type { AppliedCall, CallOutcome } from '../../peers/wire/call.ts';
 import type { Runtime } from '../../process/runtime.ts';
 import { GRANT_MS } from '../consensus/barrier-grants.ts';
 import type { Node } from '../consensus/node.ts';
 import { confirmedOrExpired } from './applied-calls.ts';
-import type { Releases } from './releases.ts';
+import { commandOf, type Proposal } from './proposal.ts';
+import type { Release, Releases } from './releases.ts';
 
 export interface HandoversOptions {
   readonly runtime: Pick<Runtime, 'now'>;
@@ -44,12 +44,16 @@ export class Handovers {
   }
 
   /** A failed precondition or a conflict is held too, because the client may conclude that its first attempt succeeded. */
-  async hold(command: Uint8Array, outcome: CallOutcome): Promise<CallOutcome> {
-    const { runtime, releases } = this.#options;
+  hold(proposal: Proposal, outcome: CallOutcome): CallOutcome | Promise<CallOutcome> {
+    const { releases } = this.#options;
     if (outcome.type !== 'done' || releases.isEmpty) return outcome;
-    const write = isSlowToDecode(command) ? null : decodeCommand(command);
+    const write = commandOf(proposal);
     const release = write === null || write.type === 'write' ? releases.before(write) : undefined;
-    if (release === undefined) return outcome;
+    return release === undefined ? outcome : this.#holdFor(release, outcome);
+  }
+
+  async #holdFor(release: Release, outcome: CallOutcome): Promise<CallOutcome> {
+    const { runtime } = this.#options;
     this.#held += 1;
     const deadline = runtime.now() + MAX_HOLD_MS;
     const until = () => Math.min(release.until, deadline);

@@ -18,6 +18,7 @@ import { LargeWrites } from './large-writes.ts';
 import { LeaseClock } from './lease-clock.ts';
 import { MemberCalls, type MemberCallsOptions } from './member-calls.ts';
 import { refuse } from './problem.ts';
+import { commandOf, type Proposal } from './proposal.ts';
 import { isExemptFromQuota, type StateQuota } from './state-quota.ts';
 import { UsedTickets } from './used-tickets.ts';
 
@@ -33,7 +34,7 @@ export interface LeaderCallsOptions extends MemberCallsOptions {
   /** The feature level of this node's state. */
   readonly currentLevel: () => number;
   /** Estimates the work of applying a command, in rows. Infinity for a large one. */
-  readonly rowsOf: (command: Uint8Array) => number;
+  readonly rowsOf: (command: Command) => number;
   /** See `LeaseClock`. */
   readonly nextLeaseEndInMs: () => number | null;
   /** Time limit of a write. It may spend half of that waiting for earlier writes to be applied. */
@@ -50,8 +51,6 @@ const BACKLOG = { capacity: 20_000, freeCost: 20 };
 const PAUSE_PART = 0.4;
 /** A forwarded write with fewer items, about 50,000 values, is decoded in less time than a worker needs to start. */
 const MAX_CHECKED_ITEMS = 100_000;
-
-type Proposal = Extract<Call, { type: 'propose' }>;
 
 /**
  * Executes calls (writes and membership changes) on the leader. Any other node refuses them and reports the leader.
@@ -129,7 +128,7 @@ export class LeaderCalls {
       return refuse({ type: 'conflict', message: 'only the leader itself may start a consistency check' });
     if (command.type === 'renewVersion' || command.type === 'skipVersions')
       return refuse({ type: 'conflict', message: 'only the leader itself may force a new data version' });
-    return this.#proposeForwarded(call);
+    return this.#proposeForwarded(isSlowToDecode(call.command) ? call : { ...call, decoded: command });
   }
 
   /** Decoding several large writes in this thread would delay the heartbeats for long enough to cause an election. */
@@ -219,7 +218,7 @@ export class LeaderCalls {
   async #proposeInTurn(call: Proposal): Promise<CallOutcome> {
     const { command } = call;
     this.#openBytes += command.byteLength;
-    const rows = this.#readAsLeader(() => this.#options.rowsOf(command)) ?? 0;
+    const rows = this.#readAsLeader(() => this.#rowsOf(call)) ?? 0;
     const turn = this.#backlog.enter(rows);
     const begun = turn instanceof Promise ? await turn : turn;
     const endTurn = begun !== null && rows === Infinity ? this.#withPause(begun) : begun;
@@ -227,6 +226,11 @@ export class LeaderCalls {
     endTurn?.();
     this.#openBytes -= command.byteLength;
     return outcome;
+  }
+
+  #rowsOf(call: Proposal): number {
+    const command = commandOf(call);
+    return command === null ? Infinity : this.#options.rowsOf(command);
   }
 
   /**
@@ -251,7 +255,7 @@ export class LeaderCalls {
     }
   }
 
-  #stampAndPropose({ command, ticket }: Proposal): Promise<CallOutcome> {
+  #stampAndPropose({ command, ticket, decoded }: Proposal): Promise<CallOutcome> {
     const { node, now } = this.#options;
     if (node.state.leader === node.id) {
       const time = now();
@@ -260,7 +264,7 @@ export class LeaderCalls {
       stampWrite(command, { time, undoBytes: this.#undoBytes });
       this.leaseClock.catchUp();
     }
-    return node.propose(command, ticket);
+    return node.propose(command, ticket, decoded);
   }
 
   /**

@@ -47,6 +47,8 @@ export class Releases implements ReleaseNotes {
   #last: Release = { index: logIndex(0), until: 0 };
   #applied: LogId = ZERO_LOG_ID;
   #version = 0;
+  /** False while the state is known to have no ranges, so that a write needs no query. */
+  #mayHaveRanges = true;
 
   constructor(options: ReleasesOptions) {
     this.#options = options;
@@ -66,6 +68,7 @@ export class Releases implements ReleaseNotes {
   /** Notes a state whose entries this node has not seen: the state at its start, or that of a snapshot. */
   #noteState({ applied, version }: Pick<AppliedBatch, 'applied' | 'version'>): void {
     if (version !== this.#version) this.#add([ANY], applied.index);
+    this.#mayHaveRanges = true;
     this.#applied = applied;
     this.#version = version;
   }
@@ -116,10 +119,13 @@ export class Releases implements ReleaseNotes {
    * and a release hands the address over to the range, although the write may not specify the address.
    */
   #releasedBy(owners: OwnerChanges): readonly string[] {
+    this.#mayHaveRanges ||= owners === 'any';
     if (owners === 'any') return [ANY];
     const { released, claimed } = owners;
+    if (!this.#mayHaveRanges) return released;
     const find = (view: StateView) => {
       const isInRange = this.#options.readRanges(view);
+      this.#mayHaveRanges = isInRange !== null;
       if (isInRange === null) return released;
       if (released.length + claimed.length > MAX_CLIENTS || released.some(isInRange)) return [ANY];
       return [...released, ...claimed.filter(isInRange)];

@@ -271,9 +271,9 @@ export class Driver {
   }
 
   #applyPart(turn: Turn, entries: readonly Entry[]): void {
-    const { storage, trace } = this.#options;
+    const { storage, proposals, trace } = this.#options;
     trace.applying(entries);
-    const results = storage.apply(entries);
+    const results = storage.apply(entries, proposals.commandOf);
     const applied = entries.slice(0, results.length);
     trace.applied(applied);
     this.#settle(applied, results);

@@ -1,4 +1,4 @@
-import type { AppliedBatch, Version, WriteResult } from '@metad/kv-store';
+import type { AppliedBatch, Command, Version, WriteResult } from '@metad/kv-store';
 import { decodeCommand } from '@metad/kv-store/internal';
 import type { BarrierOutcome } from '@metad/metad-api';
 import {
@@ -374,10 +374,10 @@ export class Node {
 
   /**
    * Appends a command, if this node is the leader, and only in the term of the ticket. The outcome is `done` when the
-   * command is applied here.
+   * command is applied here. `decoded` must come from these bytes, and saves this node from decoding them again.
    */
-  propose(command: Uint8Array, ticket?: Ticket): Promise<CallOutcome> {
-    return this.#proposer.propose(command, ticket);
+  propose(command: Uint8Array, ticket?: Ticket, decoded?: Command): Promise<CallOutcome> {
+    return this.#proposer.propose(command, ticket, decoded);
   }
 
   /** Sends the commit index to the other nodes now, because a client of one of them waits for it. */

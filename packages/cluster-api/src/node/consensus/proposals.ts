@@ -1,4 +1,4 @@
-import type { WriteResult } from '@metad/kv-store';
+import type { Command, WriteResult } from '@metad/kv-store';
 import {
   assert,
   type Entry,
@@ -24,6 +24,8 @@ interface Pending {
   /** A membership change is done when the first config that is not joint is applied, at or after `logId`. */
   readonly awaits: 'entry' | 'uniformMembership';
   readonly deadlineTick: number;
+  /** The entry's command, if the caller has decoded it. */
+  readonly command?: Command | undefined;
   readonly resolve: (outcome: CallOutcome) => void;
 }
 
@@ -46,21 +48,27 @@ export class Proposals {
   }
 
   /** Resolves when the entry is applied here. For a membership change: when the whole change is applied. */
-  track(options: Omit<Pending, 'resolve'>): Promise<CallOutcome> {
+  track({ logId, awaits, deadlineTick, command }: Omit<Pending, 'resolve'>): Promise<CallOutcome> {
     return new Promise((resolve) => {
-      const pending = { ...options, resolve };
-      if (options.awaits === 'uniformMembership') {
+      const pending = { logId, awaits, deadlineTick, command, resolve };
+      if (awaits === 'uniformMembership') {
         this.#changes.push(pending);
         return;
       }
-      const replaced = this.#entries.get(options.logId.index);
+      const replaced = this.#entries.get(logId.index);
       if (replaced) {
         // The entry is overwritten in this log, but another node may still have it and commit it.
         replaced.resolve(unknown('this node lost the leadership before a quorum confirmed the entry'));
       }
-      this.#entries.set(options.logId.index, pending);
+      this.#entries.set(logId.index, pending);
     });
   }
+
+  /** Returns the decoded command of an entry that this node has proposed. Another term's entry may have its index. */
+  readonly commandOf = ({ index, term }: Entry): Command | undefined => {
+    const pending = this.#entries.get(index);
+    return pending?.logId.term === term ? pending.command : undefined;
+  };
 
   /** Starts to watch the applied entries for a write that this node forwards to the leader of `term`. */
   watchForwarded(term: Term, deadlineTick: number): ForwardedWrite {

@@ -1,3 +1,4 @@
+import type { Command } from '@metad/kv-store';
 import { withTag } from '@metad/kv-store/internal';
 import type { MembershipChange, MembershipResult, ProposeResult, Raft, Term } from '@metad/raft-core';
 import type { CallOutcome, Ticket } from '../../peers/wire/call.ts';
@@ -29,7 +30,7 @@ export class Proposer {
     return proposals.watchForwarded(term, tick() + ticks);
   }
 
-  propose(command: Uint8Array, ticket?: Ticket): Promise<CallOutcome> {
+  propose(command: Uint8Array, ticket?: Ticket, decoded?: Command): Promise<CallOutcome> {
     const { runtime, raft, metrics, patienceTicks } = this.#options;
     const started = runtime.now();
     const append = (): ProposeResult => {
@@ -39,7 +40,7 @@ export class Proposer {
       return result;
     };
     const ticks = isLargeCommand(command) ? patienceTicks * LARGE_TIMEOUT_FACTOR : patienceTicks;
-    const outcome = this.#append(append, 'entry', ticks);
+    const outcome = this.#append(append, 'entry', ticks, decoded);
     void outcome.then(({ type }) => {
       if (type === 'done') metrics.commitSeconds.observe((runtime.now() - started) / 1000);
     });
@@ -55,6 +56,7 @@ export class Proposer {
     append: () => ProposeResult | MembershipResult,
     awaits: 'entry' | 'uniformMembership',
     patienceTicks: number,
+    command?: Command,
   ): Promise<CallOutcome> {
     const { loop, proposals, maxInflightProposals, tick } = this.#options;
     if (loop.isStopped) return Promise.resolve({ type: 'refused', error: { type: 'stopping' } });
@@ -64,6 +66,6 @@ export class Proposer {
     const result = loop.enter(append);
     if (result === undefined) return Promise.resolve({ type: 'unknown', message: 'this node has failed' });
     if (result.type !== 'appended') return Promise.resolve({ type: 'refused', error: refusalOf(result) });
-    return proposals.track({ logId: result.logId, awaits, deadlineTick: tick() + patienceTicks });
+    return proposals.track({ logId: result.logId, awaits, deadlineTick: tick() + patienceTicks, command });
   }
 }

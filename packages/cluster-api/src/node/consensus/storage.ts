@@ -1,4 +1,10 @@
-import { type AppliedBatch, type AppliedEntries, StoreError, type WriteResult } from '@metad/kv-store';
+import {
+  type AppliedBatch,
+  type AppliedEntries,
+  type Command,
+  StoreError,
+  type WriteResult,
+} from '@metad/kv-store';
 import { isReadDamage } from '@metad/kv-store/internal';
 import { type Entry, entryBytes, type Ready } from '@metad/raft-core';
 import type { Runtime } from '../../process/runtime.ts';
@@ -97,12 +103,12 @@ export class Storage {
    * the entries before it. While the state is set aside, each entry is considered large. Throws as `StateMachine.apply`
    * does.
    */
-  apply(entries: readonly Entry[]): readonly WriteResult[] {
+  apply(entries: readonly Entry[], decoded: (entry: Entry) => Command | undefined): readonly WriteResult[] {
     if (this.isSuspended) return [];
     const started = this.#runtime.now();
     let applied: AppliedEntries;
     try {
-      applied = this.#disk.spendReserveOn(() => this.#store.state.applyUpToLarge(entries));
+      applied = this.#disk.spendReserveOn(() => this.#store.state.applyUpToLarge(entries, decoded));
     } catch (error) {
       // After a damaged row, `applyLarge` applies the entries one at a time, and so finds the entry that needs the row.
       if (this.#survives(error) || isReadDamage(error)) return [];

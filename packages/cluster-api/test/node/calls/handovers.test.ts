@@ -55,7 +55,7 @@ function serveWrites(member: Member) {
     async write(operations: Operations, idempotencyKey = '') {
       const { command, outcome } = await apply(operations, idempotencyKey);
       const before = handovers.held;
-      const response = handovers.hold(command, outcome);
+      const response = handovers.hold({ type: 'propose', command }, outcome);
       return { response, isHeld: handovers.held > before };
     },
   };
@@ -66,7 +66,7 @@ function silence({ id }: Member): void {
   cluster.cut(id);
 }
 
-async function expectPending(response: Promise<unknown>): Promise<void> {
+async function expectPending(response: unknown): Promise<void> {
   expect(await Promise.race([response, sleep(100, 'pending')])).toBe('pending');
 }
 
@@ -161,6 +161,7 @@ describe('which writes wait', () => {
     ['rules after deleted ones', [RULES], [{ type: 'deleteRules', hosts: [IP] }], [RULES]],
     ['an undo of a takeover', [host('red'), host('blue', IP, true)], [], undo],
     ['a host in a range', [RANGE], [], [host('blue')]],
+    ['a host in the first range of a cluster with hosts', [host('red', OTHER_IP), RANGE], [], [host('blue')]],
     ['a deletion that leaves the address to a range', [RANGE, host('red')], [], [DELETE_RED]],
     ['a range after a host', [host('red')], [DELETE_RED], [RANGE]],
     ['a host after a range', [RANGE], [range('10.0.0.0/24', null)], [host('blue')]],
@@ -365,13 +366,13 @@ describe('while the leader has not applied a committed write', () => {
     const callLeader = (call: AppliedCall) => execute(leader, call);
     const handovers = new Handovers({ runtime: SYSTEM_RUNTIME, node: other.node, releases, callLeader });
     const done = DONE as CallOutcome;
-    const response = handovers.hold(command, done);
+    const response = handovers.hold({ type: 'propose', command }, done);
     await other.node.readBarrier();
     now += MAX_HOLD_MS;
     expect(await leader.node.readBarrier('releases')).toEqual(READY);
     expect(await response).toMatchObject({ type: 'unknown' });
 
-    const retry = handovers.hold(command, done);
+    const retry = handovers.hold({ type: 'propose', command }, done);
     await expectPending(retry);
     resume();
     await applied;

@@ -37,6 +37,14 @@ describe('a proposal', () => {
     expect(proposals.size).toBe(0);
   });
 
+  test('has its decoded command for its own entry only', () => {
+    const proposals = new Proposals(SYSTEM_RUNTIME);
+    const [logId, command] = [entry({ term: 2, index: 5 }), { type: 'renewVersion' } as const];
+    void proposals.track({ logId, awaits: 'entry', deadlineTick: 10, command });
+    expect(proposals.commandOf(logId)).toBe(command);
+    expect(proposals.commandOf(entry({ term: 3, index: 5 }))).toBeUndefined();
+  });
+
   test('is definitely refused if an entry of another term is applied at its index', async () => {
     const proposals = new Proposals(SYSTEM_RUNTIME);
     const outcome = proposals.track({

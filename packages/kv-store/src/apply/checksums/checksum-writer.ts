@@ -77,7 +77,8 @@ export class ChecksumWriter {
     if (!hasChecksums(db)) return;
     for (const table of permanentTables(db)) {
       createView(db, table);
-      createTriggers(db, table);
+      // See `prepareSavePosition`.
+      if (table.name !== 'state') createTriggers(db, table);
     }
     this.#addToTotal = db.prepare('UPDATE main.state SET checksum_total = checksum_total + ?');
   }
@@ -88,6 +89,13 @@ export class ChecksumWriter {
     const result = write();
     if (this.#change !== 0) this.#addToTotal?.run(this.#change);
     return result;
+  }
+
+  /** Returns the change of the total so far, for a caller that saves it in its own update of the table `state`. */
+  takeChange(): number {
+    const change = this.#change;
+    this.#change = 0;
+    return change;
   }
 
   /** Adds the checksum of a new row to the total, and returns that checksum. */

@@ -1,5 +1,6 @@
 import { hash } from 'node:crypto';
 import type { Entry, LogId, StoredMembership } from '@metad/raft-core';
+import type Database from 'better-sqlite3';
 import type { WriteResult } from '../../commands/command.ts';
 import { CORRECTED_TIME_LEVEL, MAX_FEATURE_LEVEL } from '../../commands/feature-level.ts';
 import { type Version, version } from '../../commands/version.ts';
@@ -12,6 +13,8 @@ import {
   encodePayload,
   PAYLOAD_TYPE,
 } from '../../log/entry-codec.ts';
+import { checksumWriterOf } from '../checksums/checksum-writer.ts';
+import { checksumOf } from '../checksums/row-checksums.ts';
 import type { Change, OwnerChanges } from './change.ts';
 
 /** The row of the table `state`: everything that advances with the entries, besides the rows that commands change. */
@@ -118,7 +121,7 @@ export const READ_ANY_POSITION = `SELECT applied_term, applied_leader, applied_i
   membership_term, membership_leader, membership_index, membership, 1, 0, 0, 0 FROM state`;
 
 /** An empty text keeps the stored membership. */
-export const SAVE_POSITION = `UPDATE main.state SET applied_term = ?, applied_leader = ?, applied_index = ?, version = ?,
+const SAVE_POSITION = `UPDATE OR FAIL main.state SET applied_term = ?, applied_leader = ?, applied_index = ?, version = ?,
   digest = ?, membership_term = ?, membership_leader = ?, membership_index = ?,
   membership = ifnull(nullif(?, ''), membership), feature_level = ?, time = ?, version_floor = ?, history_start = ?`;
 
@@ -133,6 +136,33 @@ export function encodePosition(position: Position, stored?: Position): PositionR
     ...([logId.term, logId.leader, logId.index, text] as const),
     ...([featureLevel, time, versionFloor, historyStart] as const),
   ];
+}
+
+/**
+ * Returns the only function that may change a position, because the table `state` has no triggers. One statement saves
+ * the position, its checksum and the change of the total.
+ */
+export function prepareSavePosition(db: Database.Database): (position: Position, stored?: Position) => void {
+  let withChecksum: Database.Statement | undefined;
+  return (position, stored) => {
+    const [row, checksums] = [encodePosition(position, stored), checksumWriterOf(db)];
+    if (checksums === null) return void db.prepare(SAVE_POSITION).run(row);
+    const { applied, version, featureLevel, versionFloor, historyStart } = position;
+    const columns = [
+      1,
+      applied.term,
+      applied.leader,
+      applied.index,
+      version,
+      featureLevel,
+      versionFloor,
+      historyStart,
+    ];
+    withChecksum ??= db.prepare(
+      `${SAVE_POSITION}, checksum = ?, checksum_total = checksum_total - ifnull(checksum, 0) + ?`,
+    );
+    withChecksum.run(row, checksums.count(checksumOf(columns)), checksums.takeChange());
+  };
 }
 
 /** SHA-256 in hex of all parts of a position. Does not depend on how a release has formatted the membership. */

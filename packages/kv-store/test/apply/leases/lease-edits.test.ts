@@ -57,7 +57,7 @@ test('a write that would give a lease too many values changes nothing', () => {
 test('the end of a lease with large values is left to a worker', () => {
   const { state } = openBoth();
   const lease = acquire(state, '/l');
-  const rowsOf = (command: ContentCommand) => state.rowsOf(encodeCommand(writeOf([command])));
+  const rowsOf = (command: ContentCommand) => state.rowsOf(writeOf([command]));
   write(state, [put('/v', 'x'.repeat(11 * 2 ** 20))], lease);
   expect([advance(1), advance(2000), { type: 'releaseLease', ...lease } as const].map(rowsOf)).toEqual([
     1,

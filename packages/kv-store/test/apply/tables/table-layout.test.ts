@@ -172,9 +172,9 @@ test('each statement finds its rows in the same way when it verifies their check
         plan.replaceAll(/COVERING |CORRELATED |(?<=SEARCH|SCAN|SUBQUERY) \S+/g, ''),
       ]),
     );
-  // An insert of values finds no rows, and gains a column for the checksum.
+  // An insert of values, or the update of the position, searches no rows, and gains a column for the checksum.
   const plain = [...plansAt(ROW_CHECKSUMS_LEVEL - 1)].filter(
-    ([sql]) => !/^INSERT OR FAIL .* VALUES /.test(sql),
+    ([sql]) => !/^INSERT OR FAIL .* VALUES |^UPDATE OR FAIL main.state /.test(sql),
   );
   expect(Object.fromEntries(plansAt(ROW_CHECKSUMS_LEVEL))).toMatchObject(Object.fromEntries(plain));
 });

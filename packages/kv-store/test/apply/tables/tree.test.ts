@@ -1,8 +1,10 @@
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { isLong } from '../../../../../test/runner/effort.ts';
-import type { ContentCommand } from '../../../src/commands/command.ts';
-import { anyCommand, anyPath, applyCommands, openBoth } from '../../support/fixtures.ts';
+import { type ContentCommand, type WriteCommand, writeOf } from '../../../src/commands/command.ts';
+import { encodeCommand } from '../../../src/commands/command-codec.ts';
+import { MAX_FEATURE_LEVEL } from '../../../src/commands/feature-level.ts';
+import { anyCommand, anyPath, applyCommands, entry, openBoth, put } from '../../support/fixtures.ts';
 import { inByteOrder, NaiveState } from '../../support/naive-state.ts';
 
 function openState() {
@@ -44,6 +46,40 @@ test('any commands have the same result as in a simple model: values, leaves, ch
     }),
     { numRuns: isLong ? 600 : 37 },
   );
+});
+
+test('estimates, previews and earlier writes leave nothing behind that changes a later write', async () => {
+  const path = fc.constantFrom('/a', '/a/b', '/a/b/c', '/a/d');
+  const command = path.chain((at) =>
+    fc.constantFrom<ContentCommand>(
+      put(at, '1'),
+      { type: 'replace', tree: 'data', path: at, leaves: [[`${at}/x`, '2']] },
+      { type: 'delete', tree: 'data', paths: [at] },
+      { type: 'deleteValue', tree: 'data', path: at },
+    ),
+  );
+  const write = fc
+    .tuple(command, fc.boolean())
+    .map(([one, isStrict]): WriteCommand => ({ ...writeOf([one]), ...(isStrict && { isStrict }) }));
+  const [used, fresh] = [openState(), openState()];
+  for (const { state } of [used, fresh])
+    applyCommands(state, { type: 'setFeatureLevel', level: MAX_FEATURE_LEVEL });
+  /** Makes the tree forget everything, and changes no row. */
+  const forget = writeOf([{ type: 'deleteValue', tree: 'data', path: '/none' }]);
+  const next = ({ state }: typeof used, ...writes: WriteCommand[]) =>
+    writes.map((one, i) => entry(state.applied.index + 1 + i, { type: 'command', data: encodeCommand(one) }));
+  const property = fc.property(fc.option(write), fc.option(write), write, (previewed, estimated, applied) => {
+    if (previewed !== null) used.state.previewHere(previewed);
+    if (estimated !== null) used.state.rowsOf(estimated);
+    const { results, batch } =
+      estimated === null
+        ? used.state.applyUpToLarge(next(used, applied))
+        : used.state.apply(next(used, applied));
+    const expected = fresh.state.apply(next(fresh, forget, applied));
+    expect([results[0], batch.changes]).toEqual([expected.results[1], expected.batch.changes]);
+    expect(used.shown()).toEqual(fresh.shown());
+  });
+  await fc.assert(property, { numRuns: isLong ? 5000 : 400, endOnFailure: true });
 });
 
 test('a value is hidden as long as there are paths below it', () => {
