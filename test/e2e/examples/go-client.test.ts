@@ -19,7 +19,11 @@ test('another module uses the Go client as its page says', {
   await cluster.add(1);
   await cluster.form(1);
   const manage = cluster.client([1]);
-  await manage.data.merge('/nodes', { 'web-1': { zone: 'a' }, 'web-2': { zone: 'b' }, 'db-1': { zone: 'c' } });
+  await manage.data.merge('/nodes', {
+    'web-1': { zone: 'a' },
+    'web-2': { zone: 'b' },
+    'db-1': { zone: 'c' },
+  });
   const folder = join(cluster.scratch('modules'), 'mine');
   mkdirSync(folder, { recursive: true });
   symlinkSync(ROOT, join(folder, '../metad'));
@@ -30,5 +34,7 @@ test('another module uses the Go client as its page says', {
   );
   for (const line of ['go mod init example.com/mine', ...recipe, `go run ${BUILD_FLAGS.join(' ')} .`])
     await runGo('go', '-C', folder, ...line.split(' ').slice(1));
-  expect(await manage.data.get('/nodes')).toEqual(expect.objectContaining({ value: { 'db-1': { zone: 'c' } } }));
+  expect(await manage.data.get('/nodes')).toEqual(
+    expect.objectContaining({ value: { 'db-1': { zone: 'c' } } }),
+  );
 });
