@@ -208,5 +208,12 @@ export const CHAPTERS: readonly Chapter[] = [
       'metadctl identity disable --yes',
     ],
   },
-  { group: 'Leases', commands: ['metadctl lock /locks/backup --ttl 30s -- echo holding the lease'] },
+  {
+    group: 'Leases',
+    commands: [
+      'metadctl lock /locks/backup --ttl 30s -- echo holding the lease',
+      'metadctl lock /locks/backup -- metadctl lease list -o value',
+      'metadctl lease release /locks/backup',
+    ],
+  },
 ];

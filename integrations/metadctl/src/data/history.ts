@@ -113,11 +113,8 @@ async function undo(version: number, flags: UndoFlags, session: ManageSession): 
   const how = { overwrite: flags.overwrite ?? false, expose: flags.expose ?? false, signal };
   const asking = client.dryRun.undo(version, { ...how, reach: flags.dry_run || !flags.yes });
   const { preview, warnings: previewed } = await withAdvice(awaitPreview(asking, flags));
-  const warnings = [
-    ...previewed,
-    ...unrestoredWarnings(entry, preview),
-    ...(preview?.undo === false ? [FINAL_UNDO] : []),
-  ];
+  const unrestored = unrestoredWarnings(entry, preview);
+  const warnings = [...previewed, ...unrestored, ...(preview?.undo === false ? [FINAL_UNDO] : [])];
   const reachReport = reachReportOf(preview);
   const changes = undoDifferences(entry, preview);
   const max = flags.dry_run ? MAX_SHOWN_IN_DRY_RUN : 2 * MAX_SHOWN;
@@ -126,6 +123,8 @@ async function undo(version: number, flags: UndoFlags, session: ManageSession): 
     reachReport.reach === undefined ? described : `${described}\n${formatReachReport(reachReport)}`;
   if (output === 'table' && !flags.dry_run) print(text);
   warnings.forEach(warn);
+  // A partial entry may hide changes that the undo does revert.
+  if (changes?.length === 0 && unrestored.length > 0 && !entry?.partial) throw conflict(RESTORES_NOTHING);
   const resultFields = (all: readonly string[]) => ({
     changes: changes && printedChanges(changes),
     ...reachReport,
@@ -143,19 +142,21 @@ async function undo(version: number, flags: UndoFlags, session: ManageSession): 
       : error;
   });
   const undone = await withAdvice(undoing);
-  if (undone.isUnchanged) throw conflict(`version ${version} has nothing to restore, so nothing was changed`);
+  if (undone.isUnchanged && unrestored.length > 0) throw conflict(RESTORES_NOTHING);
   const all = joinWarnings(warnings, [undone]);
   all.slice(warnings.length).forEach(warn);
   const isReversible = entry !== null && entry.changed !== null && changes?.length !== 0;
   show(
     { version: undone.version, ...resultFields(all) },
     {
-      table: () => `Done.${isReversible ? ` ${undoAdvice(undone)}` : ''}`,
+      table: () =>
+        undone.isUnchanged ? 'Nothing was changed.' : `Done.${isReversible ? ` ${undoAdvice(undone)}` : ''}`,
       value: () => String(undone.version),
     },
   );
 }
 
+const RESTORES_NOTHING = 'this undo would restore nothing, so nothing was changed';
 const FINAL_UNDO = 'this undo is final: metadctl undo will not be able to reverse it';
 
 const FLAGS: RemedyTexts = {
