@@ -14234,6 +14234,15 @@ paths:
           description: Like X-Metad-If-Lease, and the values end with the lease
           name: x-metad-lease
           in: header
+        - schema:
+            type: string
+            enum:
+              - stay
+            description: After a 409, keep the place in the queue for another request with the same Idempotency-Key
+          required: false
+          description: After a 409, keep the place in the queue for another request with the same Idempotency-Key
+          name: x-metad-queue
+          in: header
       requestBody:
         required: true
         content:
@@ -14377,7 +14386,7 @@ paths:
       operationId: releaseLease
       tags:
         - leases
-      summary: Release a lease, and delete its values
+      summary: Release a lease and delete its values, or stop waiting for it
       security:
         - {}
         - token:
@@ -14401,8 +14410,16 @@ paths:
             minimum: 1
             maximum: 9007199254740991
             format: int64
-          required: true
+          required: false
           name: token
+          in: query
+        - schema:
+            type: string
+            pattern: ^[!-~]{1,255}$
+            description: The Idempotency-Key of the acquisition to withdraw
+          required: false
+          description: The Idempotency-Key of the acquisition to withdraw
+          name: waiter
           in: query
         - schema:
             type: string

@@ -101,7 +101,7 @@ func TestRenewalsOfALongLeaseAreNotRetriedInATightLoop(t *testing.T) {
 		w.WriteHeader(http.StatusForbidden)
 	}))
 	time.Sleep(200 * time.Millisecond)
-	lease.end(nil)
+	lease.endLife(nil)
 	if renewals.Load() > 1 {
 		t.Error(renewals.Load())
 	}
@@ -165,5 +165,66 @@ func TestAcquireSucceedsAfterALongOutage(t *testing.T) {
 	if err != nil || lease.Token != 7 {
 		t.Fatal(lease, err)
 	}
-	lease.end(nil)
+	lease.endLife(nil)
+}
+
+func TestALeaseIsResumedAfterAnOutageUnlessItHasEnded(t *testing.T) {
+	var status atomic.Int32
+	status.Store(http.StatusServiceUnavailable)
+	_, lease := acquireAt(t, time.Second, leaseNode(t, 1, func(w http.ResponseWriter, r *http.Request) {
+		if status.Load() == http.StatusPreconditionFailed {
+			refuseAsLost(w, r)
+		} else {
+			w.WriteHeader(int(status.Load()))
+		}
+	}))
+	first := lease.Context()
+	<-first.Done()
+	short, cancel := context.WithTimeout(t.Context(), 50*time.Millisecond)
+	defer cancel()
+	if err := lease.Resume(short); !errors.Is(err, context.DeadlineExceeded) {
+		t.Error(err)
+	}
+	status.Store(http.StatusOK)
+	if err := lease.Resume(t.Context()); err != nil || lease.Context() == first {
+		t.Error(err)
+	}
+	status.Store(http.StatusPreconditionFailed)
+	<-lease.Context().Done()
+	if err := lease.Resume(t.Context()); !errors.Is(err, ErrLeaseLost) {
+		t.Error(err)
+	}
+}
+
+func TestAWaiterKeepsOneKeyAndWithdrawsWithIt(t *testing.T) {
+	ctx, cancel := context.WithCancel(t.Context())
+	requests := make(chan string, 10)
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		w.Header().Set("X-Metad-Version", "9")
+		switch r.Method {
+		case http.MethodPost:
+			if requests <- r.Header.Get("X-Metad-Queue") + r.Header.Get("Idempotency-Key"); len(requests) == 2 {
+				cancel()
+			}
+			w.WriteHeader(http.StatusConflict)
+		case http.MethodDelete:
+			requests <- "stay" + r.URL.Query().Get("waiter")
+		default:
+			fmt.Fprint(w, `{"Ok": {"cluster": "c", "release": "0.11.0"}}`)
+		}
+	}))
+	t.Cleanup(server.Close)
+	if _, err := manageOf(t, time.Minute, server).Acquire(ctx, "/l", LeaseOptions{TTL: time.Hour}); err == nil || len(requests) != 3 {
+		t.Fatal(err, len(requests))
+	}
+	if first := <-requests; first != <-requests || first != <-requests {
+		t.Error("the requests differ from", first)
+	}
+}
+
+func TestADeadlineLeavesAMarginForASlewedClock(t *testing.T) {
+	start := time.Now()
+	if got := certainEnd(start, 12*time.Second).Sub(start); got != 11*time.Second {
+		t.Error(got)
+	}
 }

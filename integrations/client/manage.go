@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"crypto/tls"
@@ -88,6 +89,9 @@ type Write struct {
 	IfLease *Lease
 	// Lease is like IfLease, and the values that the write sets are deleted when the lease ends.
 	Lease *Lease
+	// key is the idempotency key. By default, each call has a new one.
+	key          string
+	staysInQueue bool
 }
 
 // Answer is the result of a call.
@@ -147,7 +151,10 @@ func (m *Manage) Write(ctx context.Context, write Write) (Answer, error) {
 		return Answer{}, fmt.Errorf(`the path %q has "//", as if a variable were empty; add the missing name, or remove one slash`, write.Path)
 	}
 	r := request{method: write.Method, path: write.Path, query: write.Query, header: m.header.Clone()}
-	r.header.Set("Idempotency-Key", rand.Text())
+	r.header.Set("Idempotency-Key", cmp.Or(write.key, rand.Text()))
+	if write.staysInQueue {
+		r.header.Set("X-Metad-Queue", "stay")
+	}
 	if write.IfAbsent {
 		r.header.Set("If-None-Match", "*")
 	}

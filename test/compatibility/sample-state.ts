@@ -256,6 +256,11 @@ export async function writeLease(node: Node): Promise<string | null> {
     done(await send({ port: node.ports.manage, method: 'PUT', path: LEASED_VALUE, headers, body }));
   const path = `/v1/leases/sample?token=${token}`;
   done(await manage(node, 'PUT', path));
+  // A waiter joins the queue and withdraws, so that the recorded log has both commands.
+  const waiter = { ...AS_ADMIN, 'Idempotency-Key': 'waiter', 'X-Metad-Queue': 'stay' };
+  const waiting = { method: 'POST', path: '/v1/leases/sample', headers: waiter, body: '{"ttl":60}' };
+  await send({ ...waiting, port: node.ports.manage });
+  await manage(node, 'DELETE', '/v1/leases/sample?waiter=waiter');
   return path;
 }
 

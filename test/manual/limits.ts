@@ -64,6 +64,11 @@ const DATA: readonly Row[] = [
     `${count(`${LEASES}/lease-waits`, 'MAX_WAITS')}, half of them per address`,
     '429 or 503',
   ],
+  [
+    'waiters and values in a page of leases',
+    `about ${count(`${LEASES}/lease-lists`, 'MAX_PAGE_NAMES')}`,
+    'the page ends early',
+  ],
   ['layers of a mapping target', count('metad-api/core/manage/commands/mapping-tree', 'MAX_LAYERS'), '400'],
   [
     'mapping keys and rules of a range',

@@ -7,7 +7,7 @@
 
 export { KEPT_LIMITS } from './apply/history/kept-values.ts';
 export { MIN_SKIP, SkippedVersions } from './apply/history/skipped-versions.ts';
-export { isHeld, type LeaseCounts, type StoredLease } from './apply/leases/lease-rows.ts';
+export { isHeld, type LeaseCounts, type LeaseRows, type StoredLease } from './apply/leases/lease-rows.ts';
 export { readBackupPlaces } from './apply/settings/backup-records.ts';
 export * from './apply/settings/rejoin-records.ts';
 export type { OwnerChanges } from './apply/tables/change.ts';
@@ -50,6 +50,7 @@ export { MAX_CHUNK_BYTES, type SnapshotReader } from './snapshots/snapshot-reade
 export type { SnapshotOffer, SnapshotReceiver } from './snapshots/snapshot-receiver.ts';
 export type { SnapshotStore } from './snapshots/snapshot-store.ts';
 export { isDecodable } from './state/large-jobs.ts';
+export { changedOnlyLeases } from './state/lease-versions.ts';
 export type { PreviewOptions } from './state/preview.ts';
 export type { Preview } from './state/previewer.ts';
 export { StateView } from './state/state-view.ts';

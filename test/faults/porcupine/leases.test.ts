@@ -1,4 +1,5 @@
 import { execFileSync } from 'node:child_process';
+import { randomUUID } from 'node:crypto';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -24,11 +25,12 @@ const TTL_MS = 1000;
 
 /** leases/main.go defines the meaning of these fields. Times are in microseconds. */
 interface Operation {
-  readonly kind: 'acquire' | 'renew' | 'release' | 'write' | 'read';
+  readonly kind: 'acquire' | 'renew' | 'release' | 'withdraw' | 'write' | 'read';
   readonly status: 'ok' | 'lost' | 'unknown';
   readonly call: number;
   readonly return: number;
   readonly token: number;
+  readonly waiter: string;
   readonly validUntil: number;
   readonly value: string;
 }
@@ -39,7 +41,11 @@ afterAll(() => network.close());
 const now = () => Math.round(performance.now() * 1000);
 
 /** Sends one request to a random node. Returns null if it has no effect that the model needs to know. */
-async function perform(kind: Operation['kind'], token: number, random: Random): Promise<Operation | null> {
+async function perform(
+  kind: Operation['kind'],
+  { token, waiter }: Pick<Operation, 'token' | 'waiter'>,
+  random: Random,
+): Promise<Operation | null> {
   const call = now();
   const value = `${token} at ${call}`;
   const request = {
@@ -50,18 +56,20 @@ async function perform(kind: Operation['kind'], token: number, random: Random): 
     },
     renew: { method: 'PUT', path: `/v1/leases/l?token=${token}` },
     release: { method: 'DELETE', path: `/v1/leases/l?token=${token}` },
+    withdraw: { method: 'DELETE', path: `/v1/leases/l?waiter=${waiter}` },
     write: { method: 'PUT', path: '/v1/data/v', body: JSON.stringify(value) },
     read: { method: 'GET', path: '/v1/data/v' },
   }[kind];
   const headers = {
     Accept: 'application/json',
+    ...(kind === 'acquire' && waiter !== '' && { 'Idempotency-Key': waiter, 'X-Metad-Queue': 'stay' }),
     ...(kind === 'write' && { 'X-Metad-If-Lease': `${token}/l` }),
   };
   const { ports } = cluster.node(random.pick(cluster.ids) ?? 1);
   const reply = await send({ ...request, port: ports.manage, headers, timeoutMs: 2000 }).catch((error) =>
     error.code === 'ECONNREFUSED' ? 'refused' : null,
   );
-  const common = { kind, token, value, call, return: now(), validUntil: call + TTL_MS * 1000 };
+  const common = { kind, token, waiter, value, call, return: now(), validUntil: call + TTL_MS * 1000 };
   if (reply === 'refused' || reply?.status === 503) return null;
   if (reply?.status !== 200) {
     if (kind === 'acquire' || kind === 'read') return null;
@@ -91,8 +99,10 @@ test(`Porcupine accepts a history of leases and fenced writes (seed ${SEED})`, {
   const history: Operation[] = [];
   let isOver = false;
   // These clients keep using a token after they have lost the lease, as a paused process would.
-  const runClient = async () => {
-    for (let token = 0; !isOver; await sleep(random.below(40))) {
+  // A renewal after their deadline resumes the lease. Half of them stay in the queue between requests, or withdraw.
+  const runClient = async (_: unknown, client: number) => {
+    const newWaiter = () => (client % 2 === 0 ? randomUUID() : '');
+    for (let [token, waiter] = [0, newWaiter()]; !isOver; await sleep(random.below(40))) {
       const kinds = [
         'acquire',
         'acquire',
@@ -104,9 +114,15 @@ test(`Porcupine accepts a history of leases and fenced writes (seed ${SEED})`, {
         'read',
         'release',
       ] as const;
-      const operation = await perform((token > 0 && random.pick(kinds)) || 'acquire', token, random);
+      const kind = (token > 0 && random.pick(kinds)) || 'acquire';
+      const operation = await perform(kind, { token, waiter }, random);
       if (operation !== null) history.push(operation);
       token = operation?.token ?? token;
+      const withdraws = kind === 'acquire' && waiter !== '' && random.chance(0.3);
+      const withdrawal = withdraws ? await perform('withdraw', { token, waiter }, random) : null;
+      if (withdrawal !== null) history.push(withdrawal);
+      if (withdraws || (kind === 'acquire' && (operation !== null || random.chance(0.1))))
+        waiter = newWaiter();
       if (random.chance(0.02)) await sleep(TTL_MS * 1.2);
     }
   };
@@ -133,6 +149,7 @@ test(`Porcupine accepts a history of leases and fenced writes (seed ${SEED})`, {
     }
     await progress();
     await waitUntil(() => having('write', 'lost').length > 0, 'a write of a former holder');
+    await waitUntil(() => having('withdraw', 'ok').length > 0, 'a withdrawal');
   } finally {
     isOver = true;
     await Promise.all(clients);

@@ -5,6 +5,7 @@ import { halves } from '../../../packages/raft-core/simulation/partitions.ts';
 import { Random } from '../../../packages/raft-core/simulation/random.ts';
 import { isLong, SEED } from '../../runner/effort.ts';
 import { Cluster } from './cluster.ts';
+import type { Leases } from './lease-state.ts';
 import type { Machine } from './machine.ts';
 import { Nemesis } from './nemesis.ts';
 import { drawProfile, NO_TROUBLES, type NodeProfile } from './profile.ts';
@@ -48,11 +49,11 @@ class Scene {
   }
 
   /** Acquires or renews as the HTTP thread does. Resolves to the token if the sender is told that it holds the lease. */
-  request({ running }: Machine, name: string, token?: number): Promise<number | null> {
+  request({ running }: Machine, name: string, token?: number, ttlMs = TTL_MS): Promise<number | null> {
     const sentAt = this.world.queue.now;
     const operation: ContentCommand =
       token === undefined
-        ? { type: 'acquireLease', name, ttlMs: TTL_MS, holder: '' }
+        ? { type: 'acquireLease', name, ttlMs, holder: '' }
         : { type: 'renewLeases', leases: [{ name, token }] };
     return new Promise((resolve) =>
       running?.process.after(0, async () => {
@@ -63,9 +64,20 @@ class Scene {
         if (!running.process.isAlive || outcome.type !== 'done') return resolve(null);
         const own = token ?? outcome.logId.index;
         if (!running.disk.state.leases?.held.some((one) => one.token === own)) return resolve(null);
-        this.toldUntil.set(own, Math.max(this.toldUntil.get(own) ?? 0, sentAt + TTL_MS));
+        this.toldUntil.set(own, Math.max(this.toldUntil.get(own) ?? 0, sentAt + ttlMs));
         this.#checkPromise(own);
         resolve(own);
+      }),
+    );
+  }
+
+  /** Resolves to the leases that the node sees after it has applied the command, or to null if that is not certain. */
+  propose({ running }: Machine, operation: ContentCommand): Promise<Leases | null> {
+    return new Promise((resolve) =>
+      running?.process.after(0, async () => {
+        const command = encodeCommand(writeOf([operation]));
+        const { type } = await running.parts.router.execute({ type: 'propose', command });
+        resolve(running.process.isAlive && type === 'done' ? (running.disk.state.leases ?? null) : null);
       }),
     );
   }
@@ -81,13 +93,13 @@ class Scene {
 }
 
 /** Three healthy voters, and a lease that was acquired just now. */
-async function startWithLease(seed: number) {
+async function startWithLease(seed: number, ttlMs = TTL_MS) {
   const scene = new Scene(seed, { ...SCENARIO_PROFILE, maxOpenCalls: 100 });
   const { world, cluster } = scene;
   await world.run(10 * SECOND + (seed % 10) / 10);
   const leader = cluster.leader ?? expect.fail(cluster.describe());
   const followers = cluster.machines.filter((one) => one !== leader);
-  const acquired = scene.request(leader, '/l');
+  const acquired = scene.request(leader, '/l', undefined, ttlMs);
   await world.run(1);
   const token = (await acquired) ?? expect.fail('the lease is free');
   const renewAt = (machines: readonly Machine[]) => {
@@ -159,6 +171,39 @@ describe.for(SEEDS.slice(0, isLong ? 5 : 1))('seed %i', (seed) => {
     },
   );
 
+  test('a lease of 20 minutes needs a step every 40 s, and an election extends it by at most one step', async () => {
+    const { scene, world, cluster, leader, token } = await startWithLease(seed, 1_200_000);
+    const { index } = cluster.checks.latest.applied;
+    await world.run(119 * SECOND);
+    expect(cluster.checks.latest.applied.index - index).toBe(2);
+    leader.crash({ isPowerFailure: false });
+    await world.run(20 * SECOND);
+    // The new leader's steps double, so it has stored at least half of its time.
+    const clock = cluster.checks.latest.leases?.clock;
+    expect(clock).toBeGreaterThan(88_000);
+    expect(scene.tokens).toEqual([token]);
+  });
+
+  test('an outage uses up less than a second of a long lease, which its holder then resumes', async () => {
+    const start = await startWithLease(seed, 600_000);
+    const { scene, world, cluster, leader, token } = start;
+    await world.run(5 * SECOND);
+    const links = halves(cluster.ids, [leader.id]);
+    world.network.cut(links, { holding: true });
+    for (const { running } of start.followers) running?.process.pause();
+    world.repeat(3, () => start.renewAt([leader]) && cluster.leader === leader);
+    await world.run(30 * SECOND);
+    world.network.mend(links);
+    for (const { running } of start.followers) running?.process.resume();
+    const { index } = cluster.checks.latest.applied;
+    await world.until(() => cluster.checks.latest.applied.index > index, 60 * SECOND);
+    expect(cluster.checks.latest.leases?.clock).toBeLessThan(6200);
+    await world.run(5 * SECOND);
+    const resumed = scene.request(leader, '/l', token);
+    await world.run(SECOND);
+    expect(await resumed).toBe(token);
+  });
+
   test("repeated elections do not keep a dead holder's lease alive", async () => {
     const { scene, world, cluster } = await startWithLease(seed);
     for (let elections = 0; scene.tokens.length > 0; elections += 1) {
@@ -185,30 +230,105 @@ describe.for(SEEDS.slice(0, isLong ? 5 : 1))('seed %i', (seed) => {
   });
 });
 
+function startWithFaults(seed: number) {
+  const faults = [
+    'crash',
+    'powerFailure',
+    'stop',
+    'pause',
+    'skewedClock',
+    'slowSync',
+    'partition',
+    'reset',
+  ] as const;
+  const network = SCENARIO_PROFILE.network ?? expect.fail();
+  const scene = new Scene(seed, {
+    voters: 3,
+    nodes: 3,
+    faults,
+    faultTicks: 15,
+    compareIntervalMs: 0,
+    network,
+  });
+  const { world, cluster } = scene;
+  const nemesis = new Nemesis(cluster);
+  const heal = async () => {
+    nemesis.stop();
+    world.troubles = NO_TROUBLES;
+    world.repeat(1, () => cluster.machines.map((machine) => machine.start()).length > 0);
+    await world.run(10 * SECOND);
+  };
+  return { scene, world, cluster, heal };
+}
+
+test.for(SEEDS)(
+  'under random faults, waiters that queue, withdraw, vanish and resume never overlap (seed %i)',
+  async (seed) => {
+    const { scene, world, cluster, heal } = startWithFaults(seed);
+    const { queue, random } = world;
+    const name = '/l';
+    /** Until when each waiter was told that it holds the lease, unless it has given the lease up. */
+    const holders = new Map<string, number>();
+    const served = new Set<number>();
+    let isOver = false;
+    for (const client of [1, 2, 3, 4]) {
+      let [turn, token] = [0, 0];
+      const tell = (sentAt: number) => {
+        const waiter = `${client}.${turn}`;
+        const overlaps = [...holders].filter(([other, until]) => other !== waiter && until > queue.now);
+        world.check(
+          sentAt + TTL_MS <= queue.now || overlaps.length === 0,
+          'one holder at a time',
+          () => `${overlaps}`,
+        );
+        holders.set(waiter, Math.max(holders.get(waiter) ?? 0, sentAt + TTL_MS));
+      };
+      world.repeat(4, () => {
+        const [machine, sentAt, waiter] = [
+          random.pick(cluster.machines) ?? expect.fail(),
+          queue.now,
+          `${client}.${turn}`,
+        ];
+        if (random.chance(token > 0 ? 0.3 : 0.05)) {
+          const isSilent = random.chance(0.2);
+          if (!isSilent) holders.delete(waiter);
+          const end: ContentCommand =
+            token > 0
+              ? { type: 'releaseLease', name, token }
+              : { type: 'withdrawFromLease', name, waiter, via: '' };
+          if (!isSilent) void scene.propose(machine, end);
+          [turn, token] = [turn + 1, 0];
+          return !isOver;
+        }
+        // A holder goes on renewing after its deadline, which resumes the lease if the cluster still has it.
+        const command: ContentCommand =
+          token > 0
+            ? { type: 'renewLeases', leases: [{ name, token }] }
+            : { type: 'awaitLease', name, ttlMs: TTL_MS, holder: '', waiter, via: `${machine.id}`, place: 0 };
+        void scene.propose(machine, command).then((leases) => {
+          const own = leases?.held.find((one) => one.waiter === waiter && one.via === '');
+          if (own === undefined || waiter !== `${client}.${turn}`) return;
+          token = own.token;
+          served.add(client);
+          tell(sentAt);
+        });
+        return !isOver;
+      });
+    }
+    await world.run(40 * SECOND);
+    await heal();
+    await world.run(15 * SECOND);
+    isOver = true;
+    await world.run(15 * SECOND);
+    expect(cluster.checks.latest.leases).toMatchObject({ held: [], queue: [] });
+    expect(served.size).toBeGreaterThan(2);
+  },
+);
+
 test.for(SEEDS)(
   'under random faults, leases last as long as told, and all end afterward (seed %i)',
   async (seed) => {
-    const faults = [
-      'crash',
-      'powerFailure',
-      'stop',
-      'pause',
-      'skewedClock',
-      'slowSync',
-      'partition',
-      'reset',
-    ] as const;
-    const network = SCENARIO_PROFILE.network ?? expect.fail();
-    const scene = new Scene(seed, {
-      voters: 3,
-      nodes: 3,
-      faults,
-      faultTicks: 15,
-      compareIntervalMs: 0,
-      network,
-    });
-    const { world, cluster } = scene;
-    const nemesis = new Nemesis(cluster);
+    const { scene, world, cluster, heal } = startWithFaults(seed);
     let isOver = false;
     for (const name of ['/a', '/a', '/b', '/b']) {
       let own: number | undefined;
@@ -223,10 +343,7 @@ test.for(SEEDS)(
       });
     }
     await world.run(60 * SECOND);
-    nemesis.stop();
-    world.troubles = NO_TROUBLES;
-    world.repeat(1, () => cluster.machines.map((machine) => machine.start()).length > 0);
-    await world.run(10 * SECOND);
+    await heal();
     isOver = true;
     await world.run(20 * SECOND);
     expect([scene.tokens, scene.toldUntil.size > 1]).toEqual([[], true]);

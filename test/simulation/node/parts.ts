@@ -353,7 +353,7 @@ export class Parts {
       maxEntryBytes: 2 ** 21,
       // Some writes are large, and some fill the backlog only together.
       rowsOf: (command) => [1, 1, 1, 1, 1000, 9000, Infinity][encodeCommand(command).byteLength % 7] ?? 1,
-      nextLeaseEndInMs: () => store.state.nextLeaseEndInMs,
+      nextLeaseStepMs: () => store.state.nextLeaseStepMs,
       proposeTimeoutMs: runtime.world.profile.patienceTicks * TICK,
       maxUndoBytes: 0,
       votersShortOfSpace: (bytes) => this.#diskWatch.disks.neededVotersShortOfSpace(bytes),

@@ -8,7 +8,7 @@ import { linksLostBy } from '../../../packages/raft-core/simulation/minority.ts'
 import { PERFECT } from '../../../packages/raft-core/simulation/network.ts';
 import { Clients } from './clients.ts';
 import { Cluster } from './cluster.ts';
-import type { Leases } from './lease-state.ts';
+import { type Leases, NO_LEASES } from './lease-state.ts';
 import type { Machine } from './machine.ts';
 import { NO_TROUBLES, type NodeProfile } from './profile.ts';
 import { expectRecovery } from './progress.ts';
@@ -238,7 +238,7 @@ export class Script {
   }
 
   get leases(): Leases {
-    return this.cluster.checks.latest.leases ?? { clock: 0, held: [] };
+    return this.cluster.checks.latest.leases ?? NO_LEASES;
   }
 
   propose(machine: Machine, operation: ContentCommand): Promise<void> {

@@ -2,6 +2,7 @@ import { type AppliedEntries, type StateMachine, StoreError, type WriteResult } 
 import { assert, type Entry } from '@metad/raft-core';
 import { TICK } from '../../../packages/raft-core/simulation/event-queue.ts';
 import type { DiskOfProcess } from './disk.ts';
+import { NO_LEASES, nextStepOf } from './lease-state.ts';
 import type { VirtualLog } from './log.ts';
 import { DISK_FULL } from './snapshot-files.ts';
 import { applyEntry, comparisonIn, describeEntries, numberOn, passes, type State, writeIn } from './state.ts';
@@ -62,9 +63,8 @@ export class VirtualState {
     return this.#state.featureLevel;
   }
 
-  get nextLeaseEndInMs(): number | null {
-    const { clock = 0, held = [] } = this.#state.leases ?? {};
-    return held.length === 0 ? null : Math.min(...held.map(({ endsAt }) => endsAt - clock));
+  get nextLeaseStepMs(): number | null {
+    return nextStepOf(this.#state.leases ?? NO_LEASES);
   }
 
   hasRequest(): boolean {

@@ -418,7 +418,7 @@ export class NodeParts {
       runtime: SYSTEM_RUNTIME,
       currentLevel: () => store.state.featureLevel,
       rowsOf: (command) => store.state.rowsOf(command),
-      nextLeaseEndInMs: () => store.state.nextLeaseEndInMs,
+      nextLeaseStepMs: () => store.state.nextLeaseStepMs,
       proposeTimeoutMs: config.limits.proposeTimeoutMs,
       requiredLevel: () => this.#featureLevels.required,
       admissions: this.learners.admissions,

@@ -94,6 +94,8 @@ export const CORE_LAYOUTS: Layouts<Exclude<CodedCommand, VmCommand>> = {
   recordBackupPlace: { place: TEXT, value: TEXT, isScheduled: FLAG },
   retireBackupPlace: { place: TEXT },
   acquireLease: { name: PATH, ttlMs: LEASE_MS, holder: TEXT },
+  awaitLease: { name: PATH, ttlMs: LEASE_MS, holder: TEXT, waiter: TEXT, via: TEXT, place: WHOLE_NUMBER },
+  withdrawFromLease: { name: PATH, waiter: TEXT, via: TEXT },
   releaseLease: LEASE_ID,
   renewLeases: { leases: listOf(record<LeaseId>(LEASE_ID)) },
   advanceLeases: { elapsedMs: LEASE_MS },

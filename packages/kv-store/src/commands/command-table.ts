@@ -17,6 +17,7 @@ import {
   FIRST_FEATURE_LEVEL,
   HOST_TEXTS_LEVEL,
   HOSTS_LEVEL,
+  LEASE_QUEUE_LEVEL,
   NEXT_GRANTS_LEVEL,
   REATTACH_LEVEL,
   RENEWAL_LEVEL,
@@ -99,6 +100,8 @@ export const COMMANDS = {
   releaseLease: { code: 65, level: REATTACH_LEVEL, family: 'admin', isAlone: true, grows: false },
   renewLeases: { code: 66, level: REATTACH_LEVEL, family: 'admin', isAlone: true, grows: false },
   advanceLeases: { code: 67, level: REATTACH_LEVEL, family: 'admin', isAlone: true, grows: false },
+  awaitLease: { code: 68, level: LEASE_QUEUE_LEVEL, family: 'admin', isAlone: true, grows: true },
+  withdrawFromLease: { code: 69, level: LEASE_QUEUE_LEVEL, family: 'admin', isAlone: true, grows: false },
   ...VM_COMMANDS,
 } as const satisfies { readonly [Type in CommandType]: CommandRow<Type> };
 
@@ -159,7 +162,14 @@ export function isLeaderCommand(command: CodedCommand): command is LeaderCommand
   return COMMANDS[command.type].family === 'leader';
 }
 
-const LEASE_TYPES: readonly CommandType[] = ['acquireLease', 'releaseLease', 'renewLeases', 'advanceLeases'];
+const LEASE_TYPES: readonly CommandType[] = [
+  'acquireLease',
+  'awaitLease',
+  'withdrawFromLease',
+  'releaseLease',
+  'renewLeases',
+  'advanceLeases',
+];
 
 export function isLeaseCommand(command: CodedCommand): command is LeaseCommand {
   return LEASE_TYPES.includes(command.type);

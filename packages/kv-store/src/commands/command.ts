@@ -149,7 +149,7 @@ export interface WriteCommand {
    * set it differently.
    */
   readonly isStrict?: true;
-  /** Needs `LEASES_LEVEL`. A retry may set it differently. */
+  /** Needs `LEASES_LEVEL`. A retry may set another fence, but no other owner of the values. */
   readonly lease?: WriteLease;
   /**
    * Checked before all else. If it fails, the result specifies the precondition after the last one. Needs

@@ -141,6 +141,12 @@ export const SECOND_INDEXES_LEVEL = 11;
 export const CREDENTIAL_CONDITION_LEVEL = 11;
 
 /**
+ * Leases have queues, and a version that changes only leases has no row in the history. The lease of a write is part of
+ * its idempotency digest, and the values that it removes don't count against the lease's limit.
+ */
+export const LEASE_QUEUE_LEVEL = 11;
+
+/**
  * Every supported peer knows this level. A leader raises the cluster to it regardless of the other members, and accepts
  * no write before that.
  */

@@ -10,10 +10,38 @@ export interface WriteLease extends LeaseId {
   readonly ownsValues: boolean;
 }
 
-/** The commands on leases. Each needs `LEASES_LEVEL`, and is the only operation of its write. */
+/** What a client asks for. If `holder` is empty, the write's author is the holder. */
+interface Acquisition {
+  readonly name: string;
+  readonly ttlMs: number;
+  readonly holder: string;
+}
+
+/** The commands on leases. Each is the only operation of its write. */
 export type LeaseCommand =
-  /** Refused while the lease is held. If `holder` is empty, the write's author is the holder. */
-  | { readonly type: 'acquireLease'; readonly name: string; readonly ttlMs: number; readonly holder: string }
+  /** Refused while the lease is held. */
+  | ({ readonly type: 'acquireLease' } & Acquisition)
+  /**
+   * Acquires a free lease, or accepts one that was handed to `waiter`. Otherwise the waiter joins the queue, and the
+   * result is `leaseHeld`. `via` identifies the process that holds the request; if it is empty, the command only accepts.
+   * `place` is the waiter's earlier place in the queue, or 0. Needs `LEASE_QUEUE_LEVEL`.
+   */
+  | ({
+      readonly type: 'awaitLease';
+      readonly waiter: string;
+      readonly via: string;
+      readonly place: number;
+    } & Acquisition)
+  /**
+   * Takes a waiter out of the queue, or releases the lease that it has got. With `via`, it has no effect once the waiter
+   * has moved to another process, or has accepted the lease. Needs `LEASE_QUEUE_LEVEL`.
+   */
+  | {
+      readonly type: 'withdrawFromLease';
+      readonly name: string;
+      readonly waiter: string;
+      readonly via: string;
+    }
   /** Ends the lease, and deletes its values. Refused unless the lease is held. */
   | ({ readonly type: 'releaseLease' } & LeaseId)
   /** Restarts the duration of those leases that are still held. Creates no version. */
@@ -34,8 +62,12 @@ export interface LeaseConflict {
 // These limits are part of the storage format.
 export const MAX_LEASE_MS = 24 * 60 * 60 * 1000;
 export const MAX_LEASE_VALUES = 1000;
+/** A waiter must accept a lease within this time after the lease was handed to it. */
+export const LEASE_OFFER_MS = 2000;
 /** How far the lease clock may lag when a command is appended. An acquisition or a renewal adds this to the duration. */
 export const LEASE_CLOCK_LAG_MS = 50;
 
-/** A step of the lease clock covers at most this fraction of a long lease's duration. An election loses at most one step. */
+/** The shortest regular step of the lease clock. */
+export const LEASE_STEP_MS = 200;
+/** A longer step covers at most one such part of any lease's duration. An election loses at most one step. */
 export const LEASE_STEPS = 30;

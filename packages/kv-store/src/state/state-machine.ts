@@ -204,11 +204,11 @@ export class StateMachine {
   }
 
   /**
-   * See {@link LeaseRows.nextEndInMs}.
+   * See {@link LeaseRows.nextStepMs}.
    * @internal
    */
-  get nextLeaseEndInMs(): number | null {
-    return this.#error.run(() => this.#leases.nextEndInMs);
+  get nextLeaseStepMs(): number | null {
+    return this.#error.run(() => this.#leases.nextStepMs);
   }
 
   /** How far state.db can grow before it needs more disk space. */

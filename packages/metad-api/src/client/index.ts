@@ -41,6 +41,7 @@ export type {
   WritePreview,
 } from './dry-runs.ts';
 export type { FollowEvent, FollowOptions } from './follow.ts';
+export type { HeldLease, Lease } from './held-lease.ts';
 export type {
   ManageConnectionOptions,
   ManageReadOptions,
@@ -73,8 +74,6 @@ export type {
 } from './managed-credentials.ts';
 export type {
   AcquireOptions,
-  HeldLease,
-  Lease,
   LeasedValue,
   LeaseStatus,
   ManagedLeases,

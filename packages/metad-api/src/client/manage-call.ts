@@ -127,6 +127,7 @@ export interface WriteRequest {
   readonly method: 'PUT' | 'POST' | 'PATCH' | 'DELETE';
   readonly target: string;
   readonly body?: unknown;
+  readonly headers?: Readonly<Record<string, string>>;
   readonly condition?: WriteCondition | undefined;
   /** Whether every condition specifies a version, including the conditions in the body. */
   readonly isVersioned?: boolean | undefined;
@@ -258,6 +259,7 @@ export class ManageCalls {
     const headers = {
       accept: 'application/json',
       'idempotency-key': idempotencyKey,
+      ...request.headers,
       ...(author === undefined ? {} : { 'x-metad-author': headerText(author) }),
       ...(body === undefined ? {} : { 'content-type': 'application/json' }),
       ...conditionHeader(condition),

@@ -1,7 +1,16 @@
+import { randomKey } from '#platform';
 import type { CallOptions } from './call.ts';
 import { AMOUNT, check, checkOptions, type Rule, TEXT } from './checks.ts';
 import { targetOf, writtenPath } from './exchange.ts';
 import { isNumber, isString, isTextOrNull, listOf, shapeOf } from './guards.ts';
+import {
+  type HeldLease,
+  hasRemedy,
+  holdLease,
+  type Lease,
+  leaseTime,
+  type SendToLease,
+} from './held-lease.ts';
 import {
   expectDocument,
   type ManageCalls,
@@ -10,20 +19,7 @@ import {
   type WriteResult,
 } from './manage-call.ts';
 import type { PageBody } from './managed-records.ts';
-import { MetadError } from './metad-error.ts';
 import { pause } from './node-ring.ts';
-
-/** One acquisition of a lease. */
-export interface Lease {
-  readonly name: string;
-  /** Identifies this acquisition in a write. */
-  readonly id: string;
-  /** The fencing token, which is higher for each acquisition. */
-  readonly token: number;
-  readonly holder: string;
-  /** The duration in seconds. */
-  readonly ttl: number;
-}
 
 /** A lease as a reader sees it. A node of release 0.11.0 sends only the fields of `Lease`. */
 export interface LeaseStatus extends Lease {
@@ -40,16 +36,6 @@ export interface LeasedValue {
   readonly path: string;
   /** The name of the lease, or null if this client may not read that lease. */
   readonly lease: string | null;
-}
-
-/** A lease that this client holds, and renews until it is lost or released. */
-export interface HeldLease extends Lease {
-  /** Aborted when the lease is released or lost, at the latest a tenth of its duration before `deadline`. */
-  readonly signal: AbortSignal;
-  /** The time of `performance.now()` before which the lease cannot expire. */
-  readonly deadline: number;
-  /** Frees the lease, and deletes its values. It also succeeds if the lease has already ended. */
-  release(options?: CallOptions): Promise<void>;
 }
 
 export interface AcquireOptions extends Pick<CallOptions, 'signal'> {
@@ -71,13 +57,8 @@ export interface AcquiredBody extends Lease {
   readonly validFor: number;
 }
 
-/** The part of the duration after which a lease is renewed. It is also the time limit of a renewal. */
-const RENEWAL_PART = 0.25;
-/** The part of the duration that the holder has left to stop its work. */
-const NOTICE_PART = 0.1;
-/** The part of the duration between two attempts to renew. */
-const RETRY_PART = 0.025;
 const OUTAGE_PAUSE_MS = 100;
+const WITHDRAWAL_MS = 2000;
 const LEASE_ID: Rule = [
   'an object with a name and a token',
   shapeOf({ name: isString, token: Number.isInteger }),
@@ -96,29 +77,47 @@ export class ManagedLeases {
   async acquire(name: string, options: AcquireOptions): Promise<HeldLease> {
     const { ttlMs, holder, signal, waitMs = Infinity } = checkOptions(options, { waitMs: AMOUNT });
     const ttl = check('ttlMs', ttlMs, TTL_MS) / 1000;
-    const target = targetOf('/v1/leases', writtenPath(check('the name', name, TEXT)), {});
+    const path = writtenPath(check('the name', name, TEXT));
+    const target = targetOf('/v1/leases', path, {});
+    const headers = waitMs > 0 ? { 'x-metad-queue': 'stay' } : {};
     const givenUpAt = performance.now() + waitMs;
+    // All requests have this key, by which the cluster keeps the client's place in the queue.
+    let idempotencyKey = randomKey();
     // The first request does not wait. Once its refusal has shown that the endpoints are right, outages are waited out.
     for (let holdMs = 0; ; holdMs = this.#calls.maxHoldMs) {
-      const sentAt = performance.now();
-      const wait = Math.round(Math.max(Math.min(givenUpAt - sentAt, holdMs), 0)) / 1000;
+      const sentAt = leaseTime();
+      const wait = Math.round(Math.max(Math.min(givenUpAt - performance.now(), holdMs), 0)) / 1000;
       try {
-        const request = { method: 'POST', target, body: { ttl, holder, wait } } as const;
-        const { document } = await this.#calls.make(request, { signal });
+        const request = { method: 'POST', target, headers, body: { ttl, holder, wait } } as const;
+        const { document } = await this.#calls.make(request, { signal, idempotencyKey });
         const { validFor, ...lease } = expectDocument(document, isAcquired, 'a lease');
-        const [deadline, receivedAt] = [sentAt + validFor * 1000, performance.now()];
-        if (deadline - receivedAt > ttlMs / 2) return this.#hold(lease, deadline);
-        // Retries or a pause of this process have used up the time, so somebody else may hold the lease by now.
-        await this.#send('PUT', lease, { signal });
-        if (performance.now() - receivedAt < ttlMs / 2) return this.#hold(lease, receivedAt + ttlMs);
-        throw lost(name, 'the cluster responds too slowly for its duration');
+        const send: SendToLease = (method, sendOptions) => this.#send(method, lease, sendOptions);
+        return await holdLease(lease, {
+          sentAt,
+          validMs: validFor * 1000,
+          send,
+          signal,
+          closed: this.#calls.closed,
+        });
       } catch (error) {
-        const isTaken = hasRemedy(error, 'waitForLease') || hasRemedy(error, 'acquireLease');
+        const isLost = hasRemedy(error, 'acquireLease');
+        const isTaken = isLost || hasRemedy(error, 'waitForLease');
         const isOutage = holdMs > 0 && ['unavailable', 'unknownOutcome'].includes(Object(error).kind);
-        if (!(isTaken || isOutage) || performance.now() >= givenUpAt) throw error;
-        if (isOutage) await pause(OUTAGE_PAUSE_MS, [signal ?? [], this.#calls.closed].flat());
+        if (!(isTaken || isOutage) || signal?.aborted || performance.now() >= givenUpAt) {
+          if (waitMs > 0 && (holdMs > 0 || isTaken || signal?.aborted))
+            await this.#withdraw(path, idempotencyKey);
+          throw error;
+        }
+        if (isLost) idempotencyKey = randomKey();
+        if (isOutage) await pause(OUTAGE_PAUSE_MS, [this.#calls.closed]);
       }
     }
+  }
+
+  /** A proxy may hide from the node that a request was canceled. If this fails, the node's own time limits apply. */
+  async #withdraw(path: string, waiter: string): Promise<void> {
+    const request = { method: 'DELETE', target: targetOf('/v1/leases', path, { waiter }) } as const;
+    await this.#calls.write(request, { timeoutMs: WITHDRAWAL_MS }).catch(() => undefined);
   }
 
   /** Returns the current acquisition of a lease, or null if nobody holds the lease. */
@@ -161,47 +160,6 @@ export class ManagedLeases {
     return expectDocument(document, isPage, 'leases');
   }
 
-  #hold(lease: Lease, firstDeadline: number): HeldLease {
-    const ttlMs = lease.ttl * 1000;
-    const ending = new AbortController();
-    const { signal } = ending;
-    let failure: unknown;
-    let timer: ReturnType<typeof setTimeout> | undefined;
-    const release = async (options: CallOptions = {}) => {
-      ending.abort(lost(lease.name, 'it was released'));
-      await this.#send('DELETE', lease, options).catch((error: unknown) => {
-        if (!hasRemedy(error, 'acquireLease')) throw error;
-      });
-    };
-    const held = { ...lease, signal, deadline: firstDeadline, release };
-    const extend = (deadline: number) => {
-      held.deadline = deadline;
-      clearTimeout(timer);
-      const giveUp = () => ending.abort(lost(lease.name, 'it could not be renewed in time', failure));
-      timer = setTimeout(giveUp, deadline - ttlMs * NOTICE_PART - performance.now());
-    };
-    const renewUntilEnd = async () => {
-      for (;;) {
-        const dueAt = held.deadline - ttlMs * (1 - RENEWAL_PART);
-        await pause(Math.max(dueAt - performance.now(), ttlMs * RETRY_PART), [signal, this.#calls.closed]);
-        const sentAt = performance.now();
-        try {
-          await this.#send('PUT', lease, { signal, timeoutMs: ttlMs * RENEWAL_PART });
-          extend(sentAt + ttlMs);
-        } catch (error) {
-          if (hasRemedy(error, 'acquireLease')) throw error;
-          failure = error;
-        }
-      }
-    };
-    extend(firstDeadline);
-    renewUntilEnd().catch((error: unknown) => {
-      clearTimeout(timer);
-      ending.abort(error);
-    });
-    return held;
-  }
-
   #send(
     method: 'PUT' | 'DELETE',
     { name, token }: Pick<Lease, 'name' | 'token'>,
@@ -209,14 +167,6 @@ export class ManagedLeases {
   ): Promise<WriteResult> {
     return this.#calls.write({ method, target: targetOf('/v1/leases', name, { token }) }, options);
   }
-}
-
-function lost(name: string, reason: string, cause?: unknown): MetadError {
-  return new MetadError('unavailable', `the lease ${name} is not held, because ${reason}`, { cause });
-}
-
-function hasRemedy(error: unknown, remedy: 'waitForLease' | 'acquireLease'): boolean {
-  return error instanceof MetadError && error.details?.remedy === remedy;
 }
 
 const isPositive = (value: unknown) => isNumber(value) && value > 0;

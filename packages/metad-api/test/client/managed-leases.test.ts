@@ -1,6 +1,6 @@
 import { once } from 'node:events';
 import { writeOf } from '@metad/kv-store';
-import { LEASES_LEVEL } from '@metad/kv-store/internal';
+import { LEASE_QUEUE_LEVEL } from '@metad/kv-store/internal';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { waitFor } from '../../../../test/harness/wait-for.ts';
 import { MetadError, MetadManageClient } from '../../src/client/index.ts';
@@ -16,11 +16,11 @@ async function all<T>(items: AsyncIterable<T>): Promise<T[]> {
 
 async function start() {
   const node = new TestNode();
-  node.replica.applyAll([{ type: 'setFeatureLevel', level: LEASES_LEVEL }]);
+  node.replica.applyAll([{ type: 'setFeatureLevel', level: LEASE_QUEUE_LEVEL }]);
   const { port } = await listening(node.apps.manage.listener);
   const manage = new MetadManageClient({ endpoints: [`http://127.0.0.1:${port}`] });
   onTestFinished(() => manage.close());
-  const expire = () => node.replica.applyAll([writeOf([{ type: 'advanceLeases', elapsedMs: 100_000 }])]);
+  const expire = () => node.replica.applyAll([writeOf([{ type: 'advanceLeases', elapsedMs: 1_000_000 }])]);
   return { node, manage, expire };
 }
 
@@ -75,18 +75,73 @@ test('the client renews a lease, and signals a loss that the cluster reports', a
 
 test('the client signals the loss before its deadline if renewals hang', async () => {
   const { node, manage } = await start();
-  vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout', 'performance'] });
+  vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout', 'performance', 'Date'] });
   onTestFinished(() => void vi.useRealTimers());
   const lease = await manage.leases.acquire('/l', { ttlMs: 10_000 });
   node.replica.propose = () => new Promise(() => undefined);
-  await vi.advanceTimersByTimeAsync(8900);
+  await vi.advanceTimersByTimeAsync(8100);
   expect(lease.signal.aborted).toBe(false);
   await vi.advanceTimersByTimeAsync(100);
   expect(lease.signal.reason).toMatchObject({ message: expect.stringContaining('renewed in time') });
 });
 
+test('the holder stops at the wake-up from a suspend, and can resume a lease that the cluster still has', async () => {
+  const { manage, expire } = await start();
+  const lease = await manage.leases.acquire('/l', { ttlMs: 600_000 });
+  await manage.data.replace('/me', '1', { lease });
+  const { signal } = lease;
+  const now = Date.now;
+  vi.spyOn(Date, 'now').mockImplementation(() => now() + 600_000);
+  onTestFinished(() => void vi.restoreAllMocks());
+  await once(signal, 'abort');
+  expect(lease.deadline).toBeLessThan(performance.now());
+  expect([await lease.resume(), lease.signal.aborted, signal.aborted]).toEqual([true, false, true]);
+  expect(await all(manage.leases.values())).toEqual([{ path: '/me', lease: '/l' }]);
+  vi.spyOn(Date, 'now').mockImplementation(() => now() + 1_200_000);
+  await once(lease.signal, 'abort');
+  expire();
+  expect([await lease.resume(), lease.signal.aborted]).toEqual([false, true]);
+});
+
+test('a resumption waits out an outage, and ends with a release', async () => {
+  const { node, manage } = await start();
+  const lease = await manage.leases.acquire('/l', { ttlMs: 1000 });
+  const propose = vi.spyOn(node.replica, 'propose');
+  propose.mockResolvedValue({ type: 'refused', reason: 'unavailable', message: 'no leader' });
+  await once(lease.signal, 'abort');
+  await expect(lease.resume({ signal: AbortSignal.timeout(50) })).rejects.toThrow();
+  const resumed = lease.resume();
+  propose.mockRestore();
+  expect(await resumed).toBe(true);
+  await lease.release();
+  expect(await lease.resume()).toBe(false);
+});
+
+test.for(['signal', 'waitMs'])(
+  'a waiter that gives up by %s withdraws, and an operator breaks the lease',
+  async (how) => {
+    const { node, manage } = await start();
+    const first = await manage.leases.acquire('/l', { ttlMs: 60_000 });
+    const stop = new AbortController();
+    const options = how === 'signal' ? { signal: stop.signal } : { waitMs: 1 };
+    const waiting = expect(manage.leases.acquire('/l', { ttlMs: 60_000, ...options })).rejects.toThrow();
+    await waitFor(() => expect(node.replica.writes.length).toBeGreaterThan(1));
+    stop.abort();
+    await waitFor(() => {
+      node.clock.advance(100);
+      expect(node.replica.writes.flatMap(({ operations }) => [...operations])).toContainEqual(
+        expect.objectContaining({ type: 'withdrawFromLease', via: '' }),
+      );
+    });
+    await waiting;
+    await manage.leases.release(first);
+    expect(await manage.leases.get('/l')).toBeNull();
+    await expect(manage.leases.release(first)).rejects.toMatchObject({ kind: 'preconditionFailed' });
+  },
+);
+
 test('a refused renewal of a long lease is retried only a few dozen times', async () => {
-  vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout', 'performance'] });
+  vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout', 'performance', 'Date'] });
   onTestFinished(() => void vi.useRealTimers());
   const document = { name: '/l', id: '1/l', token: 1, ttl: 600, validFor: 600 };
   const write = vi.fn(() => Promise.reject(new Error('the credential is revoked')));

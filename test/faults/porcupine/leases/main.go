@@ -17,10 +17,12 @@ import (
 )
 
 type operation struct {
-	// Kind is acquire, renew, release, write or read. Status is ok, lost or unknown.
+	// Kind is acquire, renew, release, withdraw, write or read. Status is ok, lost or unknown.
 	Kind, Status string
 	Call, Return int64
 	Token        int64
+	// Waiter is the key of an acquisition, by which it can be withdrawn.
+	Waiter string
 	// ValidUntil is the time until which an acquisition or a renewal was promised.
 	ValidUntil int64
 	Value      string
@@ -31,6 +33,7 @@ type state struct {
 	isHeld     bool
 	validUntil int64
 	value      string
+	waiter     string
 }
 
 // step lets a lease expire whenever a response shows that it has, but only after the promised time.
@@ -41,7 +44,9 @@ func step(s state, op operation) (bool, state) {
 	case op.Kind == "read":
 		return op.Value == s.value, s
 	case op.Kind == "acquire":
-		return mayBeFree && op.Token > s.token, state{op.Token, true, op.ValidUntil, s.value}
+		return mayBeFree && op.Token > s.token, state{op.Token, true, op.ValidUntil, s.value, op.Waiter}
+	case op.Kind == "withdraw":
+		s.isHeld = s.isHeld && s.waiter != op.Waiter
 	case !holds:
 		return op.Status != "ok", s
 	case op.Status == "lost":

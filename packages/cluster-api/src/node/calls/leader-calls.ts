@@ -36,7 +36,7 @@ export interface LeaderCallsOptions extends MemberCallsOptions {
   /** Estimates the work of applying a command, in rows. Infinity for a large one. */
   readonly rowsOf: (command: Command) => number;
   /** See `LeaseClock`. */
-  readonly nextLeaseEndInMs: () => number | null;
+  readonly nextLeaseStepMs: () => number | null;
   /** Time limit of a write. It may spend half of that waiting for earlier writes to be applied. */
   readonly proposeTimeoutMs: number;
 }
@@ -88,11 +88,12 @@ export class LeaderCalls {
   }
 
   #createLeaseClock(): LeaseClock {
-    const { runtime, node, nextLeaseEndInMs } = this.#options;
+    const { runtime, node, nextLeaseStepMs } = this.#options;
     return new LeaseClock({
       runtime,
       ledTerm: () => (node.state.leader === node.id ? node.state.term : null),
-      nextEndInMs: () => this.#readAsLeader(nextLeaseEndInMs),
+      nextStepMs: () => this.#readAsLeader(nextLeaseStepMs),
+      hasQuorumSince: (time) => node.contact.hasQuorum(node.id, node.status().membership.membership, time),
       // A step must not wait in the backlog, where a later renewal could overtake it.
       advance: async (elapsedMs) => {
         const command = encodeCommand(
@@ -262,7 +263,7 @@ export class LeaderCalls {
       // After its start this node needs a moment to read the clocks of a majority. The caller tries again.
       if (time === null) return refuse({ type: 'forwardToLeader', leader: null });
       stampWrite(command, { time, undoBytes: this.#undoBytes });
-      this.leaseClock.catchUp();
+      this.leaseClock.catchUp(decoded);
     }
     return node.propose(command, ticket, decoded);
   }

@@ -76,6 +76,11 @@ export class QuorumContact {
     return (this.#lastHeard.get(peer) ?? since) > since;
   }
 
+  /** Whether a majority of each config has responded after this time. */
+  hasQuorum(self: NodeId, { configs }: Membership, since: number): boolean {
+    return voteResult(configs, (node) => node === self || this.hasResponded(node, since)) === 'won';
+  }
+
   /** Called when the leader changes, because the contact times apply to one leadership only. */
   clear(): void {
     this.#lastHeard.clear();

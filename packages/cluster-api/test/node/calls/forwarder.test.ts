@@ -46,7 +46,7 @@ function callsOf({ node, store }: Member): LeaderCalls {
     },
     clusterId: () => 'test',
     rowsOf: () => 1,
-    nextLeaseEndInMs: () => null,
+    nextLeaseStepMs: () => null,
     proposeTimeoutMs: 5000,
     maxEntryBytes: 2 ** 20,
     quota: new StateQuota({ runtime: SYSTEM_RUNTIME, maxBytes: 2 ** 30, usedBytes: () => usedBytes }),

@@ -61,7 +61,7 @@ function calls(on: Member, more: Partial<LeaderCallsOptions> = {}): LeaderCalls 
     },
     clusterId: () => 'test',
     rowsOf: () => 1,
-    nextLeaseEndInMs: () => null,
+    nextLeaseStepMs: () => null,
     proposeTimeoutMs: 5000,
     maxEntryBytes: 1000,
     quota: new StateQuota({ runtime: SYSTEM_RUNTIME, maxBytes: 100, usedBytes: () => usedBytes }),

@@ -1,5 +1,12 @@
 import type Database from 'better-sqlite3';
-import { LEASE_CLOCK_LAG_MS, type LeaseCommand, type LeaseId, MAX_LEASE_MS } from '../../commands/lease.ts';
+import {
+  LEASE_CLOCK_LAG_MS,
+  LEASE_STEP_MS,
+  LEASE_STEPS,
+  type LeaseCommand,
+  type LeaseId,
+  MAX_LEASE_MS,
+} from '../../commands/lease.ts';
 import { ROOT, rangeBelow } from '../../commands/path.ts';
 import type { Setting } from '../../commands/state-content.ts';
 
@@ -16,6 +23,10 @@ export const LEASE_KEYS = {
   /** A `LeaseWaiter` as JSON. The space sorts before every character of a name. */
   queued: (name: string, place: number, id: string) =>
     `${LEASE_SETTINGS}queue${name} ${sortable(place)}${id}`,
+  /** The index of the queue by waiter. Its value is the place. */
+  place: (name: string, id: string) => `${LEASE_SETTINGS}place${name} ${id}`,
+  /** The last place that was given to a waiter. */
+  lastPlace: `${LEASE_SETTINGS}lastPlace`,
   /** How many leases have expired. */
   expired: `${LEASE_SETTINGS}expired`,
   /** The token of the lease to which a value belongs. */
@@ -35,8 +46,12 @@ export interface StoredLease extends LeaseId {
   readonly ttlMs: number;
   /** The lease is held until the lease clock reaches this time. Its rows may be removed a few entries later. */
   readonly endsAt: number;
-  /** The time of the state at the last renewal. It only serves to show the remaining time. */
+  /** The state's time at the last renewal, to show the remaining time. Absent if acquired below `LEASE_QUEUE_LEVEL`. */
   readonly renewedAt?: number;
+  /** The id of the waiter that has got the lease. */
+  readonly waiter?: string;
+  /** The `via` of that waiter, until it accepts the lease. After an expiry, `token` is 0 until then. */
+  readonly offeredVia?: string | undefined;
 }
 
 /** A client in the queue of a lease. */
@@ -44,15 +59,20 @@ export interface LeaseWaiter {
   readonly id: string;
   /** The lowest place is served first. */
   readonly place: number;
+  /** Identifies the process that holds the waiter's request. */
+  readonly via: string;
   readonly holder: string;
   readonly ttlMs: number;
 }
 
 export type LeaseCounts = Readonly<Record<'leases' | 'waiters' | 'values' | 'expired', number>>;
 
-export function isHeld({ endsAt }: StoredLease, clock: number): boolean {
-  return endsAt > clock;
+export function isHeld({ token, endsAt }: StoredLease, clock: number): boolean {
+  return token > 0 && endsAt > clock;
 }
+
+/** The step of the clock is fitted to this many leases. The later ones are assumed to be as short as they can be. */
+const FITTED_LEASES = 8;
 
 /** Reads the leases. */
 export class LeaseRows {
@@ -90,10 +110,15 @@ export class LeaseRows {
     return { leases: count('held'), waiters: count('queue'), values: count('owner'), expired };
   }
 
-  /** The time until the next lease ends, or null if there is no lease. */
-  get nextEndInMs(): number | null {
-    const [first] = this.endingBefore(Number.MAX_SAFE_INTEGER, 1);
-    return first === undefined ? null : first.endsAt - this.clock;
+  /** How far the clock may advance in its next step: at most to the nearest end. Null if there is no lease. */
+  get nextStepMs(): number | null {
+    const leases = this.endingBefore(Number.MAX_SAFE_INTEGER, FITTED_LEASES);
+    const [first] = leases;
+    if (first === undefined) return null;
+    const { clock } = this;
+    const laterMs = (leases[FITTED_LEASES - 1]?.endsAt ?? Infinity) - clock;
+    const shortestMs = Math.min(laterMs, ...leases.map(({ ttlMs }) => ttlMs));
+    return Math.min(first.endsAt - clock, Math.max(Math.floor(shortestMs / LEASE_STEPS), LEASE_STEP_MS));
   }
 
   /** Also returns a lease that has ended and is not removed yet. */
@@ -132,6 +157,18 @@ export class LeaseRows {
     return new Map(
       this.#withTokens.all(LEASE_KEYS.lease('/'), LEASE_KEYS.lease('0'), JSON.stringify(tokens)),
     );
+  }
+
+  /** Returns the lease if it was handed to this waiter, and has not ended. */
+  givenTo(name: string, waiter: string): StoredLease | undefined {
+    const lease = this.find(name);
+    return lease?.waiter === waiter && lease.endsAt > this.clock ? lease : undefined;
+  }
+
+  queued(name: string, id: string): LeaseWaiter | undefined {
+    const place = this.#get.get(LEASE_KEYS.place(name, id));
+    const text = place && this.#get.get(LEASE_KEYS.queued(name, Number(place), id));
+    return text ? JSON.parse(text) : undefined;
   }
 
   /** The first `limit` waiters of a lease, in the order in which they will get it. */
@@ -178,7 +215,10 @@ export class LeaseRows {
   }
 
   releasedBy(command: LeaseCommand): StoredLease | undefined {
-    return command.type === 'releaseLease' ? this.held(command) : undefined;
+    if (command.type === 'releaseLease') return this.held(command);
+    if (command.type !== 'withdrawFromLease') return undefined;
+    const lease = this.givenTo(command.name, command.waiter);
+    return command.via === '' || command.via === lease?.offeredVia ? lease : undefined;
   }
 
   /** The paths whose values belonged to a lease when this version replaced or removed them. */
@@ -196,9 +236,12 @@ export class LeaseRows {
 /**
  * Returns the leases' settings for a restored cluster, with a clock at which all leases have ended. A holder in the
  * backup may have been replaced since, so it must not pass a fence again. The first leader deletes the values.
+ * The queues are dropped.
  */
 export function restoredLeaseSettings(before: readonly Setting[]): Setting[] {
-  const settings = new Map(before.filter(([name]) => name.startsWith(LEASE_SETTINGS)));
+  const isQueue = (name: string) =>
+    ['queue/', 'place/'].some((kind) => name.startsWith(LEASE_SETTINGS + kind));
+  const settings = new Map(before.filter(([name]) => name.startsWith(LEASE_SETTINGS) && !isQueue(name)));
   const clock = Number(settings.get(LEASE_KEYS.clock) ?? 0) + MAX_LEASE_MS + LEASE_CLOCK_LAG_MS;
   return settings.size === 0 ? [] : [...settings.set(LEASE_KEYS.clock, String(clock))];
 }

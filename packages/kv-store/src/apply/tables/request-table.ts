@@ -1,7 +1,8 @@
 import type Database from 'better-sqlite3';
-import { isUndo, type WriteCommand } from '../../commands/command.ts';
+import { type ContentCommand, isUndo, type WriteCommand } from '../../commands/command.ts';
 import { contentOf } from '../../commands/command-codec.ts';
 import { CORRECTED_TIME_LEVEL } from '../../commands/feature-level.ts';
+import type { WriteLease } from '../../commands/lease.ts';
 import { type Version, version } from '../../commands/version.ts';
 import { RowInserter } from '../checksums/row-inserter.ts';
 import { sha256 } from './position.ts';
@@ -27,6 +28,9 @@ const spareRequests = 10_000;
 /** The size of a row without its key. The key is counted twice, because it is also stored in an index. */
 const rowBytes = 80;
 
+/** Returns the lease that is a part of a write's identity, as text. */
+type OwnerOf = (lease: WriteLease, featureLevel: number) => string;
+
 interface RequestRow {
   readonly number: number;
   readonly digest: Buffer;
@@ -41,12 +45,14 @@ interface RequestRow {
 export class RequestTable {
   readonly #limits: RequestLimits;
   readonly #statements: ReturnType<typeof prepareStatements>;
+  readonly #ownerOf: OwnerOf;
   #last: number;
   #bytes: number;
 
-  constructor(db: Database.Database, limits: RequestLimits) {
+  constructor(db: Database.Database, limits: RequestLimits, ownerOf: OwnerOf) {
     this.#limits = limits;
     this.#statements = prepareStatements(db);
+    this.#ownerOf = ownerOf;
     this.#last = this.#statements.last.get() ?? 0;
     this.#bytes = this.#statements.bytes.get(Number.MAX_SAFE_INTEGER) ?? 0;
   }
@@ -60,9 +66,15 @@ export class RequestTable {
   find(
     write: WriteCommand,
     time: number,
+    featureLevel: number,
   ): { readonly hasSameContent: boolean; readonly version: Version } | null {
     const row = this.#rowOf(write.idempotencyKey, time);
-    return row && { hasSameContent: row.digest.equals(digestOf(write)), version: version(row.version) };
+    return (
+      row && {
+        hasSameContent: row.digest.equals(this.#digestOf(write, featureLevel)),
+        version: version(row.version),
+      }
+    );
   }
 
   /** Whether `find` would find this key. */
@@ -79,7 +91,13 @@ export class RequestTable {
     const { idempotencyKey } = write;
     // An expired request may still have the key.
     this.#bytes -= this.#statements.remove.run(idempotencyKey).changes * bytesOf(idempotencyKey.length);
-    this.#statements.rows.insert(this.#last, idempotencyKey, digestOf(write), result.version, result.time);
+    this.#statements.rows.insert(
+      this.#last,
+      idempotencyKey,
+      this.#digestOf(write, featureLevel),
+      result.version,
+      result.time,
+    );
     this.#bytes += bytesOf(idempotencyKey.length);
     if (this.#last % trimInterval === 0) this.#trim(result.time, featureLevel);
   }
@@ -90,6 +108,10 @@ export class RequestTable {
    */
   forgetContent(versions: readonly Version[]): void {
     this.#statements.forget.run(JSON.stringify(versions));
+  }
+
+  #digestOf(write: WriteCommand, featureLevel: number): Buffer {
+    return digestOf(write, write.lease ? this.#ownerOf(write.lease, featureLevel) : '');
   }
 
   #rowOf(idempotencyKey: string, time: number): RequestRow | null {
@@ -120,14 +142,20 @@ function bytesOf(keyBytes: number): number {
 }
 
 /**
- * A hash of the preconditions and operations, independent of the sender and the time. Leaves out `initSettings`, which
+ * A hash of the preconditions, the operations and the lease, independent of the sender and the time. Leaves out `initSettings`, which
  * a retry may change.
  */
-function digestOf(write: WriteCommand): Buffer {
+function digestOf(write: WriteCommand, lease: string): Buffer {
   const operations = isUndo(write.operations)
     ? write.operations
-    : write.operations.filter(({ type }) => type !== 'initSettings');
-  return sha256(JSON.stringify(contentOf({ ...write, operations })));
+    : write.operations.filter(({ type }) => type !== 'initSettings').map(withoutWaiter);
+  const content = JSON.stringify(contentOf({ ...write, operations }));
+  return sha256(content + lease);
+}
+
+/** An acquisition is the same request whether or not it has waited, and on whichever node. */
+function withoutWaiter(operation: ContentCommand): ContentCommand {
+  return operation.type === 'awaitLease' ? { ...operation, type: 'acquireLease' } : operation;
 }
 
 function prepareStatements(db: Database.Database) {

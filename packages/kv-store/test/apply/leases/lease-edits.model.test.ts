@@ -10,7 +10,12 @@ import {
   writeOf,
 } from '../../../src/commands/command.ts';
 import { encodeCommand } from '../../../src/commands/command-codec.ts';
-import { LEASE_CLOCK_LAG_MS, type LeaseId, type WriteLease } from '../../../src/commands/lease.ts';
+import {
+  LEASE_CLOCK_LAG_MS,
+  LEASE_STEP_MS,
+  type LeaseId,
+  type WriteLease,
+} from '../../../src/commands/lease.ts';
 import { isAtOrBelow } from '../../../src/commands/path.ts';
 import { version } from '../../../src/commands/version.ts';
 import { StateDatabase } from '../../../src/state/state-database.ts';
@@ -181,7 +186,8 @@ test.for([
           owned: [...model.values.values()].filter(({ owner }) => owner !== undefined).length,
           tokens: new Set(leases.map(({ token }) => token)),
         });
-        expect(state.nextLeaseEndInMs ?? Infinity).toBe(Math.min(...leases.map(({ leftMs }) => leftMs)));
+        const stepsMs = leases.map(({ leftMs }) => Math.min(leftMs, LEASE_STEP_MS));
+        expect(state.nextLeaseStepMs ?? Infinity).toBe(Math.min(...stepsMs));
       }
       // This verifies the checksums of all rows.
       hashOf(file);

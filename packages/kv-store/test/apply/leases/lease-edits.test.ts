@@ -39,9 +39,20 @@ test('a crowd of leases ends at one entry, and is removed by several', () => {
   write(state, [advance(2000)]);
   write(state, [{ type: 'renewLeases', leases: [last] }]);
   expect(write(state, [put('/a', '1')], last)).toMatchObject(LOST);
-  expect(state.nextLeaseEndInMs).toBeLessThan(0);
+  expect(state.nextLeaseStepMs).toBeLessThan(0);
   write(state, [advance(0)]);
-  expect(state.nextLeaseEndInMs).toBeNull();
+  expect(state.nextLeaseStepMs).toBeNull();
+});
+
+test('a step of the clock is at most a thirtieth of every lease, and stops at the nearest end', () => {
+  const { state } = openBoth();
+  for (let at = 0; at < 7; at += 1) acquire(state, `/hour/${at}`, 3_600_000);
+  expect(state.nextLeaseStepMs).toBe(120_000);
+  write(state, [advance(3_500_000)]);
+  expect(state.nextLeaseStepMs).toBe(100_050);
+  acquire(state, '/hour/last', 3_600_000);
+  acquire(state, '/short', 300_000);
+  expect(state.nextLeaseStepMs).toBe(10_000);
 });
 
 test('a write that would give a lease too many values changes nothing', () => {

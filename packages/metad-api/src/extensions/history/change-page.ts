@@ -95,7 +95,7 @@ function* collect(
   for (const entry of entriesAfter(view, from)) {
     if (yield* hidesChanges(view, entry, scope, meter)) {
       for (const edit of newest.values()) edit.successor = 'unknown';
-      if (page.changes.length > 0) break;
+      if (page.changes.length > 0) return ok(page);
       // The damaged node may have sent wrong changes, or versions that the cluster has used for others.
       return isRepair(entry)
         ? mustListAgain('a damaged node was repaired, so changes that were listed earlier may be wrong')
@@ -117,11 +117,12 @@ function* collect(
     if (page.changes.length === limit) {
       yield* dropKnownResults(view, page, newest, meter);
       if (newest.size > 0) yield* findSuccessors(view, { scope, from: page.next }, newest, indexes);
-      break;
+      return ok(page);
     }
     if (meter.shouldYieldAfter(2 * QUERY_COST)) yield;
   }
-  return ok(page);
+  // The last versions may have changed only leases, and so have no entry.
+  return ok({ ...page, next: view.version() });
 }
 
 /** Whether a version may have changed the scope in a way that the history does not list. */

@@ -1,7 +1,8 @@
 import { createRoute } from '@hono/zod-openapi';
 import { isHeld, LEASE_STEPS, type StateView, type StoredLease } from '@metad/kv-store/internal';
 import { z } from 'zod';
-import type { Lease, LeasedValue, LeaseStatus } from '../../client/managed-leases.ts';
+import type { Lease } from '../../client/held-lease.ts';
+import type { LeasedValue, LeaseStatus } from '../../client/managed-leases.ts';
 import { allows } from '../../core/credentials/credential.ts';
 import { NO_STORE } from '../../core/http/headers.ts';
 import { ok } from '../../core/http/problem.ts';

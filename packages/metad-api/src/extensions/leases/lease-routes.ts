@@ -3,19 +3,19 @@ import { MAX_LEASE_MS } from '@metad/kv-store/internal';
 import { z } from 'zod';
 import type { AcquireBody, AcquiredBody } from '../../client/managed-leases.ts';
 import { authorOf, isAuthor } from '../../core/credentials/author.ts';
+import { allows } from '../../core/credentials/credential.ts';
 import { answerOf } from '../../core/http/answer.ts';
+import { badRequest } from '../../core/http/problem.ts';
 import {
   contentOf,
-  documentAnswer,
   documentResponses,
   FORMAT_QUERY,
   type ManageParts,
 } from '../../core/manage/base/common.ts';
 import { refuseConditions } from '../../core/manage/write/conditions.ts';
-import { leaseHeld, leaseLost } from '../../core/manage/write/conflicts.ts';
 import { findLeaseProblem } from '../../core/manage/write/lease-headers.ts';
 import { propose, WRITE_HEADERS, WRITE_REQUEST, WRITE_RESPONSES } from '../../core/manage/write/write.ts';
-import { documentOf, record } from '../../core/render/document.ts';
+import { record } from '../../core/render/document.ts';
 import { renderConfirmation, renderDocument } from '../../core/render/render.ts';
 import { addRoute } from '../../core/routing/add-route.ts';
 import type { PortApp, PortContext, Result } from '../../core/routing/context.ts';
@@ -29,9 +29,10 @@ import {
   type ShapeOf,
   wholeNumber,
 } from '../../core/routing/schemas.ts';
-import { describeLease, LEASE_FIELDS, leaseListRoutes } from './lease-lists.ts';
+import { acquire, waiterIdOf } from './acquisition.ts';
+import { LEASE_FIELDS, leaseListRoutes } from './lease-lists.ts';
 import type { LeaseWaits } from './lease-waits.ts';
-import { batchRenewals, type Renew } from './renewals.ts';
+import { batchRenewals } from './renewals.ts';
 
 export interface LeaseParts extends ManageParts {
   readonly leaseWaits: LeaseWaits;
@@ -62,6 +63,16 @@ const ACQUIRED = z.object({ ...LEASE_FIELDS, validFor: VALID_FOR } satisfies Sha
 const RENEWED = z.object({ code: z.literal(200), type: z.literal('OK'), validFor: VALID_FOR });
 const TOKEN = wholeNumber({ min: 1, max: Number.MAX_SAFE_INTEGER }, 'expected the token of the lease');
 const TOKEN_QUERY = queryOf(z.object({ token: TOKEN, ...FORMAT_QUERY }));
+const WAITER = WRITE_HEADERS.shape['idempotency-key'].describe(
+  'The Idempotency-Key of the acquisition to withdraw',
+);
+const RELEASE_QUERY = queryOf(z.object({ token: TOKEN.optional(), waiter: WAITER, ...FORMAT_QUERY }));
+const ACQUIRE_HEADERS = WRITE_HEADERS.extend({
+  'x-metad-queue': z
+    .enum(['stay'], 'expected "stay"')
+    .optional()
+    .describe('After a 409, keep the place in the queue for another request with the same Idempotency-Key'),
+});
 
 const RENEW = createRoute({
   method: 'put',
@@ -77,9 +88,9 @@ const RELEASE = createRoute({
   ...RENEW,
   method: 'delete',
   operationId: 'releaseLease',
-  summary: 'Release a lease, and delete its values',
+  summary: 'Release a lease and delete its values, or stop waiting for it',
   middleware: refuseConditions,
-  request: { query: TOKEN_QUERY, headers: WRITE_HEADERS },
+  request: { query: RELEASE_QUERY, headers: WRITE_HEADERS },
   responses: WRITE_RESPONSES,
 });
 const ACQUIRE = createRoute({
@@ -88,7 +99,7 @@ const ACQUIRE = createRoute({
   operationId: 'acquireLease',
   summary: 'Acquire a lease, or wait until it is free',
   middleware: refuseConditions,
-  request: { ...WRITE_REQUEST, body: jsonBody(BODY) },
+  request: { ...WRITE_REQUEST, headers: ACQUIRE_HEADERS, body: jsonBody(BODY) },
   responses: documentResponses('The sender holds the lease', ACQUIRED),
 });
 
@@ -98,15 +109,40 @@ export function leaseRoutes(app: PortApp, parts: LeaseParts): void {
   const ifAllowed = async (c: PortContext, act: (name: string) => Promise<Result>) =>
     respond(c, findLeaseProblem(c.get('path'), c.get('identity')) ?? (await act(c.get('path'))));
   leaseListRoutes(app, parts);
+  const acquisitionParts = { ...parts, renew };
   addRoute(app, ACQUIRE, (c) =>
-    ifAllowed(c, (name) => acquire(c, { ...c.req.valid('json'), name }, renew, parts)),
+    ifAllowed(c, async (name) => {
+      const { ttl, holder = '', wait = 0 } = c.req.valid('json');
+      const {
+        'idempotency-key': key,
+        'x-metad-author': asserted,
+        'x-metad-queue': queue,
+      } = c.req.valid('header');
+      const stays = queue === 'stay';
+      if (stays && key === undefined)
+        return badRequest('X-Metad-Queue needs an Idempotency-Key, which identifies the waiter');
+      const [ttlMs, waitMs, author] = [Math.ceil(ttl * 1000), wait * 1000, authorOf(c.var, asserted)];
+      return await acquire(c, { name, ttlMs, holder, author, waitMs, key, stays }, acquisitionParts);
+    }),
   );
   addRoute(app, RELEASE, (c) =>
-    ifAllowed(c, (name) => {
-      const { token } = c.req.valid('query');
-      const released = propose(c, { operations: [{ type: 'releaseLease', name, token }] }, parts);
+    ifAllowed(c, async (name) => {
+      const { token, waiter } = c.req.valid('query');
+      // A lagging node might not know of values of the lease that the sender may not delete.
+      const lag = allows(c.get('identity'), 'write') ? null : await parts.freshness.passBarrier();
+      if (lag !== null) return lag;
+      if (waiter !== undefined && token === undefined) {
+        const id = waiterIdOf(c.get('identity'), waiter);
+        return await propose(
+          c,
+          { operations: [{ type: 'withdrawFromLease', name, waiter: id, via: '' }] },
+          parts,
+        );
+      }
+      if (token === undefined || waiter !== undefined)
+        return badRequest('specify either "token" to release the lease, or "waiter" to stop waiting for it');
       parts.leaseWaits.expectRelease(name);
-      return released;
+      return await propose(c, { operations: [{ type: 'releaseLease', name, token }] }, parts);
     }),
   );
   addRoute(app, RENEW, (c) =>
@@ -124,39 +160,4 @@ export function leaseRoutes(app: PortApp, parts: LeaseParts): void {
       return answerOf({ form, body, version: parts.feed.version });
     }),
   );
-}
-
-async function acquire(
-  c: PortContext,
-  { name, ttl, holder = '', wait = 0 }: z.output<typeof BODY> & { readonly name: string },
-  renew: Renew,
-  parts: LeaseParts,
-): Promise<Result> {
-  const { clock, feed, leaseWaits } = parts;
-  const command = { type: 'acquireLease', name, ttlMs: Math.ceil(ttl * 1000), holder } as const;
-  const arrivedAt = clock.now();
-  for (;;) {
-    const waitedMs = Math.floor(clock.now() - arrivedAt);
-    const result = await propose(c, { operations: [command] }, parts);
-    if ('reason' in result) {
-      const leftMs = arrivedAt + wait * 1000 - clock.now();
-      const mayWait = result.details?.remedy === 'waitForLease' && leftMs > 0;
-      const problem = mayWait ? await leaseWaits.untilFree(name, leftMs, c.get('http')) : result;
-      if (problem === null) continue;
-      if (problem.details?.remedy !== 'waitForLease') return problem;
-      const sender = holder || authorOf(c.var, c.req.valid('header' as never)['x-metad-author']);
-      return feed.read((view) => view.leases().find(name))?.holder === sender
-        ? leaseHeld(name, sender)
-        : problem;
-    }
-    const id = { name, token: 'version' in result ? (result.version ?? 0) : 0 };
-    // An earlier attempt of this request has acquired the lease, so a part of the duration is over.
-    const lease =
-      'Idempotency-Replayed' in result.headers
-        ? await renew(id)
-        : (feed.read((view) => view.leases().held(id)) ?? leaseLost(name));
-    if ('reason' in lease) return lease;
-    const body: AcquiredBody = { ...describeLease(lease), validFor: (waitedMs + lease.ttlMs) / 1000 };
-    return documentAnswer(documentOf(body), c.get('form'), { version: feed.version });
-  }
 }

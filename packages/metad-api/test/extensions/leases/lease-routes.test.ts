@@ -1,8 +1,9 @@
 import { writeOf } from '@metad/kv-store';
-import { LEASES_LEVEL } from '@metad/kv-store/internal';
+import { LEASE_QUEUE_LEVEL, LEASES_LEVEL } from '@metad/kv-store/internal';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { waitFor } from '../../../../../test/harness/wait-for.ts';
-import type { AcquiredBody, Lease } from '../../../src/client/managed-leases.ts';
+import type { Lease } from '../../../src/client/held-lease.ts';
+import type { AcquiredBody } from '../../../src/client/managed-leases.ts';
 import type { ProposeOutcome } from '../../../src/core/replica.ts';
 import { batchRenewals } from '../../../src/extensions/leases/renewals.ts';
 import { ManagePort } from '../../support/manage-port.ts';
@@ -227,6 +228,38 @@ test('the holder learns from a 409 that it is the holder, and from a renewal how
   expect(await refusal('named', 'b')).toContain('somebody else');
   const { text } = await port.must('PUT /v1/leases/named?token=1');
   expect(JSON.parse(text)).toEqual({ code: 200, type: 'OK', validFor: 10 });
+});
+
+test('an idempotency key is not replayed for a value of another lease', async () => {
+  const port = ManagePort.open(LEASE_QUEUE_LEVEL);
+  const write = (id: string) =>
+    port.status('PUT /v1/data/me', '1', { 'x-metad-lease': id, 'idempotency-key': 'k' });
+  const { id } = await acquire(port, '/l');
+  expect([await write(id), await write(id)]).toEqual([200, 200]);
+  await advance(port, 11_000);
+  expect(await write((await acquire(port, '/l')).id)).toBe(422);
+});
+
+test('the limit of values does not count those that a write removes', async () => {
+  const port = ManagePort.open(LEASE_QUEUE_LEVEL);
+  const headers = { 'x-metad-lease': (await acquire(port, '/l')).id };
+  await port.must('POST /v1/data/v', { a: Array(999).fill('1'), leaf: '1' }, headers);
+  await port.must('POST /v1/data/v', { b: Array(999).fill('1'), leaf: '1' }, headers);
+  await port.must('PUT /v1/data/v/leaf/child', '1', headers);
+  expect(await port.status('PUT /v1/data/v/more', '1', headers)).toBe(413);
+});
+
+test('versions of leases take no space in the history, and a follower of the changes passes them', async () => {
+  const port = ManagePort.open(LEASE_QUEUE_LEVEL);
+  const { version } = await port.must('PUT /v1/data/a', '1');
+  const { token } = await acquire(port, '/l');
+  await port.must(`DELETE /v1/leases/l?token=${token}`);
+  const rows = port.node.replica.state.read((view) => view.history({ before: null, limit: 9 }));
+  expect(rows.map((row) => row.version)).toEqual([version]);
+  expect(await port.get(`/v1/changes?from=${version}`)).toMatchObject({ changes: [], next: token + 1 });
+  expect(await port.get(`/v1/data?version=${token}`)).toEqual({ a: '1' });
+  expect(await port.status('POST /v1/undo', { version: token })).toBe(409);
+  await port.must('POST /v1/undo', { version });
 });
 
 test('pages list each lease at and below a path once', async () => {

@@ -1,5 +1,5 @@
 import type { ContentCommand, HistoryChange, Operations, Precondition, Version } from '@metad/kv-store';
-import { isLeaseCommand, isUndo, ROOT, type StateView } from '@metad/kv-store/internal';
+import { changedOnlyLeases, isLeaseCommand, isUndo, ROOT, type StateView } from '@metad/kv-store/internal';
 import { unreachable } from '@metad/raft-core';
 import { allows, type Identity } from '../../credentials/credential.ts';
 import { findLack, type Need } from '../../credentials/permission.ts';
@@ -158,7 +158,7 @@ function findUndoLack(
   const entry = [...view.history(page), ...view.undoableBeforeHistory(page)].find(
     (one) => one.version === version,
   );
-  if (entry?.changes?.length === 0) return CHANGED_SETTINGS;
+  if (entry?.changes?.length === 0 || changedOnlyLeases(view, version)) return CHANGED_SETTINGS;
   if (identity.scopes.admin !== undefined) return null;
   // This version does not exist yet, but an admin could create it before the undo is applied.
   if (version > view.version())

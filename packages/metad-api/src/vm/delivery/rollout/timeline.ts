@@ -1,5 +1,6 @@
 import type { Version } from '@metad/kv-store';
 import type { ChangeKind } from '@metad/kv-store/internal';
+import { changedOnlyLeases } from '@metad/kv-store/internal';
 import { QUERY_COST, type Steps } from '../../../core/steps.ts';
 import { MAX_CHANGED_NAMES } from '../readers/changed-leaves.ts';
 import type { Scan } from '../scan/scans.ts';
@@ -47,17 +48,18 @@ export class Timeline {
   }
 
   *readHistory(): Steps<void> {
-    const { view, meter, settingsVersions } = this.#scan;
+    const { view, meter } = this.#scan;
     const capacity = { names: 2 * MAX_CHANGED_NAMES, characters: MAX_OLD_CHARACTERS };
     for (
       let version: Version | null = this.version;
       version !== null;
       version = view.versions().after(version)
     ) {
-      const priors = yield* readPriors(this.#scan, version, capacity);
       const isByVersion = version === this.version;
+      if (isByVersion && changedOnlyLeases(view, version)) continue;
+      const priors = yield* readPriors(this.#scan, version, capacity);
       if (isByVersion) this.hasUnknownChanges = priors === null;
-      const isSettingsOnly = priors?.length === 0 && settingsVersions.mayInclude(version);
+      const isSettingsOnly = priors?.length === 0;
       if (isByVersion) this.isSettingsOnly = isSettingsOnly;
       if (priors === null || (!isByVersion && this.isSettingsOnly && isSettingsOnly)) this.unkept ??= version;
       if (priors === null) return;

@@ -1,5 +1,6 @@
 import { createRoute } from '@hono/zod-openapi';
 import { type Version, version as versionOf } from '@metad/kv-store';
+import { changedOnlyLeases } from '@metad/kv-store/internal';
 import { z } from 'zod';
 import type { AppliedState, RolloutHost, Rollout as RolloutResponse } from '../../../client/vm/delivery.ts';
 import { badOption, badRequest, type Checked, ok, type Problem, refuse } from '../../../core/http/problem.ts';
@@ -270,6 +271,7 @@ function findMissing({ view, version: newest }: Scan, { version, path }: Rollout
     return { reason: 'noLongerKept', message: `there is no version ${version} yet: the newest is ${newest}` };
   if (path !== null) return findSkipped(view, versionOf(version));
   if (view.versions().author(versionOf(version)) !== undefined) return null;
+  if (changedOnlyLeases(view, versionOf(version))) return null;
   return {
     reason: 'noLongerKept',
     message: `the history has no version ${version}, so its changes are not known; specify the path that you wait for`,

@@ -11,7 +11,6 @@ import type { TenantSource } from '../../../core/view/access.ts';
 import { type Entitlement, EntitlementReader, entitlementIn } from '../../../core/view/entitlements.ts';
 import type { ChangeFeed } from '../../../core/wait/change-feed.ts';
 import { HOST_GRANTS } from '../../grants/host-grants.ts';
-import { SettingsVersions } from './settings-versions.ts';
 
 // A scan goes through many or all clients for one request of an operator: to find who can read a path, whom a write
 // would affect or who has got a version, or to list hosts. It is a generator that runs in one read transaction, and
@@ -35,14 +34,12 @@ export const ENTITLEMENT_LOAD_COST = 32;
 export class Scan {
   readonly view: StateView;
   readonly version: Version;
-  readonly settingsVersions: SettingsVersions;
   readonly meter = new StepMeter();
   /** Not the node's cache, from which a scan would evict the entitlements of guests. */
   readonly #entitlements = new EntitlementReader(HOST_GRANTS);
 
-  constructor(view: StateView, settingsVersions: SettingsVersions) {
+  constructor(view: StateView) {
     this.view = view;
-    this.settingsVersions = settingsVersions;
     this.version = view.version();
   }
 
@@ -71,14 +68,12 @@ const TIMED_OUT = unavailable('scanning the hosts took too long; try again later
 export class Scans {
   readonly #state: StateSource;
   readonly #feed: ChangeFeed;
-  readonly #settingsVersions: SettingsVersions;
   readonly #queue = new FairQueue(new Budget({ things: 'requests that scan all hosts', limit: MAX_QUEUED }));
   #running = 0;
 
   constructor(state: StateSource, feed: ChangeFeed) {
     this.#state = state;
     this.#feed = feed;
-    this.#settingsVersions = new SettingsVersions(feed);
   }
 
   /** Runs a scan in steps, once fewer than `MAX_AT_ONCE` are running. Gives up if the operator's request has gone. */
@@ -100,7 +95,7 @@ export class Scans {
         if (!this.#feed.isLive) return refuse(STOPPING);
         cursor ??= this.#state.openCursor();
         const step = cursor.read((view) => {
-          work ??= begin(new Scan(view, this.#settingsVersions));
+          work ??= begin(new Scan(view));
           return work.next();
         });
         if (step.done) return step.value;
