@@ -428,14 +428,21 @@ describe(`a single node, seed ${SEED}`, () => {
     expect(await run('backup', join(cluster.scratch('lost'), 'backup'))).toEqual(lost);
   });
 
-  test('with a learner, a write of a damaged value waits for the salvage, and both nodes keep running', async () => {
+  test('with a learner, it refuses a write of a damaged value, and only a very large write waits for the salvage', async () => {
     const file = await reset();
     await cluster.start(1, ...FLAGS);
     await startLearner(cluster, 2, { flags: FLAGS });
     await cluster.stop(1);
     replaceBytes(file, RIGHT, WRONG);
     await cluster.start(1, ...FLAGS);
-    expect((await cluster.manage(1, 'PUT', '/v1/data/site/dns', 'new')).status).toBe(504);
+    await cluster.converged();
+    for (const id of [1, 2]) {
+      const write = await cluster.manage(id, 'PUT', '/v1/data/site/dns', 'new');
+      expect([write.status, write.text]).toEqual([503, expect.stringContaining('needs a damaged row')]);
+    }
+    await cluster.client().data.merge('/site', { ntp: '10.0.0.91' });
+    const many = Object.fromEntries(Array.from({ length: 25_000 }, (_, i) => [i, '']));
+    expect((await cluster.manage(1, 'PUT', '/v1/data', { many, site: { dns: 'new' } })).status).toBe(504);
     const dnsAt = (id: number) => cluster.metadata(id, '/self/site/dns', GUEST);
     await waitUntil(async () => (await dnsAt(2)).text.includes('new'), 'the learner to apply the write');
     expect((await run('check', 'health')).output).toContain('"A corrupt state"');

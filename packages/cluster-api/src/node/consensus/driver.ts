@@ -1,5 +1,5 @@
-import type { StoreError, WriteResult } from '@metad/kv-store';
-import { isFull, isReadDamage } from '@metad/kv-store/internal';
+import type { Command, StoreError, WriteResult } from '@metad/kv-store';
+import { isFull, isLeaseCommand, isReadDamage } from '@metad/kv-store/internal';
 import {
   assert,
   type Entry,
@@ -312,6 +312,24 @@ export class Driver {
         else fail(error);
       },
     );
+  }
+
+  /**
+   * The only voter cannot skip an entry that a learner may have applied. So it tries a small write before the proposal, and
+   * returns a refusal if the write needs a damaged row. Other errors recur when the entry is applied.
+   */
+  rehearse(command: Command): typeof SKIPPED | null {
+    const { store, survives } = this.#options;
+    const { state } = store;
+    if (command.type !== 'write' || state.membership.membership.nodes.size === 1) return null;
+    // The commands on leases have no preview.
+    if (command.operations.some(isLeaseCommand)) return null;
+    try {
+      if (state.writeLock?.isFree && state.rowsOf?.(command) !== Infinity) state.previewHere?.(command);
+      return null;
+    } catch (error) {
+      return isReadDamage(error) && survives?.(error, 'other') ? SKIPPED : null;
+    }
   }
 
   /**

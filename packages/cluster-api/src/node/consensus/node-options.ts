@@ -22,7 +22,7 @@ export interface NodeStore extends Pick<Store, 'initialState' | 'write' | 'compa
     | 'applyLarge'
     | 'makeDurable'
   > &
-    Partial<Pick<StateMachine, 'writeLock'>>;
+    Partial<Pick<StateMachine, 'writeLock' | 'rowsOf' | 'previewHere'>>;
 }
 
 /** Writes and reads the notes that come with read indexes: see `Releases`. */

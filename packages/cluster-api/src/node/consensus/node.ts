@@ -377,7 +377,8 @@ export class Node {
    * command is applied here. `decoded` must come from these bytes, and saves this node from decoding them again.
    */
   propose(command: Uint8Array, ticket?: Ticket, decoded?: Command): Promise<CallOutcome> {
-    return this.#proposer.propose(command, ticket, decoded);
+    const refusal = decoded && this.isSoleVoter ? this.#driver.rehearse(decoded) : null;
+    return refusal ? Promise.resolve(refusal) : this.#proposer.propose(command, ticket, decoded);
   }
 
   /** Sends the commit index to the other nodes now, because a client of one of them waits for it. */
