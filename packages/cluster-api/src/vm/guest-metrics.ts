@@ -62,7 +62,7 @@ export function guestsText(networks: GuestCounts['networks']): Promise<string> {
   );
   const lockedOut = sample.gauge(
     'metad_guests_locked_out',
-    '1 for a network with so many refused guests that metadctl check health warns, else 0.',
+    '1 for a network with so many refused guests that metadctl check health shows a warning, else 0.',
     ['network'],
   );
   const byState = sample.gauge(
