@@ -1,6 +1,8 @@
+import { once } from 'node:events';
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
+import { connect, createServer, type Socket } from 'node:net';
 import { join } from 'node:path';
-import { beforeAll, describe, expect, test } from 'vitest';
+import { beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { descendantsOf } from '../../../integrations/metadctl/src/processes/descendants.ts';
 import { untilHighestLevel } from '../../faults/feature-level.ts';
 import { useCluster } from '../../harness/cluster.ts';
@@ -145,11 +147,13 @@ describe.concurrent('the processes of lock', { ...LINUX_ONLY }, () => {
   test('all are killed when the machine wakes up after the end of the lease', async () => {
     const folder = cluster.scratch('suspension');
     const [clock, slept] = [join(folder, 'clock.cjs'), join(folder, 'slept')];
-    // A suspension advances the uptime, but neither the timers nor `performance.now()`.
+    // A suspension advances the uptime and the wall clock, but neither the timers nor `performance.now()`.
     writeFileSync(
       clock,
-      `const os = require('node:os'), { uptime } = os;
-       os.uptime = () => uptime() + (require('node:fs').existsSync(${JSON.stringify(slept)}) ? 3600 : 0);`,
+      `const os = require('node:os'), { uptime } = os, { now } = Date;
+       const slept = () => (require('node:fs').existsSync(${JSON.stringify(slept)}) ? 3600 : 0);
+       os.uptime = () => uptime() + slept();
+       Date.now = () => now() + slept() * 1000;`,
     );
     const args = ['lock', '/suspended', '--ttl', '1h', '--', 'sh', '-c', `${DAEMON}; sleep 600`];
     const holder = new ScriptProcess(METADCTL, args, { ...endpoints(), NODE_OPTIONS: `--require ${clock}` });
@@ -227,12 +231,12 @@ test('lease list shows who holds and who waits, and lease release passes the lea
   await data.merge('/shown', { 'a\u202e': '1' }, { lease });
   const next = leases.acquire('/shown/db', { ttlMs: 600_000, holder: 'bob' });
   const row = new RegExp(
-    String.raw`^/shown/db +alice +${lease.token} +(9|10)m of 10m +(-|bob) +/shown/a\\u\{202e\}$`,
+    String.raw`^/shown/db +alice +${lease.token} +(9|10)m of 10m +bob +/shown/a\\u\{202e\}$`,
     'm',
   );
   await waitUntil(async () => row.test((await run('lease list /shown')).output), 'the row');
   expect(JSON.parse((await run('lease list /shown -o json')).output)).toMatchObject([
-    { id: lease.id, values: ['/shown/a\u202e'] },
+    { id: lease.id, waiters: ['bob'], values: ['/shown/a\u202e'] },
   ]);
   expect(await run('lease release /shown/db --dry-run')).toEqual({
     code: 0,
@@ -262,4 +266,26 @@ test('lease list shows who holds and who waits, and lease release passes the lea
     output: expect.stringContaining('in the meantime'),
   });
   expect((await leases.get('/shown/db'))?.holder).toBe('carol');
+});
+
+test('an interrupted lock leaves the queue, even if a proxy keeps its request open', LINUX_ONLY, async () => {
+  const sockets: Socket[] = [];
+  const proxy = createServer((client) => {
+    const node = connect(cluster.node(1).ports.manage, '127.0.0.1');
+    for (const socket of [client, node]) sockets.push(socket.on('error', () => undefined));
+    client.pipe(node, { end: false }).pipe(client);
+  }).listen(0, '127.0.0.1');
+  onTestFinished(() => {
+    for (const socket of sockets) socket.destroy();
+    proxy.close();
+  });
+  await once(proxy, 'listening');
+  const { leases } = cluster.client();
+  const held = await leases.acquire('/withdrawn', { ttlMs: 600_000 });
+  const endpoint = `127.0.0.1:${Object(proxy.address()).port}`;
+  const waiting = lock('/withdrawn', '--endpoints', endpoint, '--ttl', '1h', '--', 'echo', 'ran');
+  await waitUntil(async () => (await leases.get('/withdrawn'))?.waiters?.length === 1, 'the waiter');
+  expect([(await waiting.end('SIGINT')).signal, waiting.log]).toEqual(['SIGINT', '']);
+  await held.release();
+  expect(await leases.get('/withdrawn')).toBeNull();
 });

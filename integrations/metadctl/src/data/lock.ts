@@ -8,7 +8,6 @@ import { conflict, rethrowConflict, SilentExit } from '../framework/command-erro
 import { type ManageSession, manageCommand } from '../framework/manage-command.ts';
 import { adoptOrphans } from '../processes/libc.ts';
 import { ENDING_SIGNALS, onSignals, Supervisor } from '../processes/supervisor.ts';
-import { SuspensionLog } from './suspension-log.ts';
 
 const NOTES = `
 As under flock, COMMAND gets your terminal, descriptors and environment, and
@@ -86,7 +85,6 @@ function parseTime(text: string): number {
 class LockRun {
   readonly #session: ManageSession;
   readonly #supervisor: Supervisor;
-  readonly #suspensions = new SuspensionLog();
   readonly #waiting = new AbortController();
   /** Set when the command starts. */
   #lease: HeldLease | undefined;
@@ -148,7 +146,6 @@ class LockRun {
   }
 
   #reportDeadline(): void {
-    this.#suspensions.check();
     if (this.#lease === undefined) return;
     this.#supervisor.killIn(this.#killInMs(this.#lease));
     if (this.#lease.signal.aborted) void this.#supervisor.terminate();
@@ -157,6 +154,6 @@ class LockRun {
   #killInMs(lease: HeldLease): number {
     // The cluster has reported the loss, so somebody else may already hold the lease.
     if (lease.signal.reason?.kind === 'preconditionFailed') return 0;
-    return this.#suspensions.remainingMs(lease) - lease.ttl * 1000 * KILL_PART;
+    return lease.deadline - performance.now() - lease.ttl * 1000 * KILL_PART;
   }
 }
