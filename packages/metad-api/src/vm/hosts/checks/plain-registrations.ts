@@ -13,7 +13,7 @@ import { QUERY_COST, StepMeter } from '../../../core/steps.ts';
 import type { ChangeFeed } from '../../../core/wait/change-feed.ts';
 import { RecordCache } from '../../records/record-cache.ts';
 
-/** Any other field, such as a tenant, a MAC address or a boot file, belongs to a feature that has a review. */
+/** Any other field, such as a profile, a MAC address or a boot file, belongs to a feature that has a review. */
 const PLAIN_FIELDS: ReadonlySet<string> = new Set<keyof PutHost>([
   'type',
   'name',
@@ -21,6 +21,7 @@ const PLAIN_FIELDS: ReadonlySet<string> = new Set<keyof PutHost>([
   'takesOver',
   'addresses',
   'networks',
+  'tenant',
   'mapping',
   'rules',
 ]);
@@ -34,8 +35,8 @@ export function confirmedRecordOf(operation: Operations[number]): HostRecord | u
 
 /**
  * Recognizes the writes that only add plain hosts, of which no review can refuse or warn. A host is plain if it has only
- * addresses, data, and a grant without wildcards that leads to no other host or profile. write.registration.test.ts
- * compares such writes with fully reviewed ones.
+ * addresses, a tenant, data, and a grant without wildcards that leads to no other host or profile.
+ * write.registration.test.ts compares such writes with fully reviewed ones.
  */
 export class PlainRegistrations {
   readonly #feed: ChangeFeed;
