@@ -6,12 +6,12 @@ import type Database from 'better-sqlite3';
  * index, and `Lookups` compares the two. The data has none, because that would store each path a third time.
  */
 
+const KINDS = 'address file host network profile range session tenant tenants unnamed'.split(' ');
+
 /** The rows of each table that the index has. SQLite uses the index only for queries that repeat the condition. */
 export const SECOND_INDEXES: { readonly [table: string]: readonly [key: string, condition: string] } = {
-  registry: [
-    'kind, name',
-    "kind IN ('address', 'file', 'host', 'network', 'profile', 'range', 'session', 'tenant', 'tenants', 'unnamed')",
-  ],
+  // For `IN`, SQLite would build a temporary table in each statement. The plus keeps it from rewriting this as `IN`.
+  registry: ['kind, name', `(${KINDS.map((kind) => `+kind = '${kind}'`).join(' OR ')})`],
   settings: ['name', "name <> ''"],
 };
 
