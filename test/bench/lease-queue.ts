@@ -61,8 +61,10 @@ async function handovers(): Promise<void> {
 
 async function idle(): Promise<void> {
   const lease = await clientOf(0).leases.acquire('/idle', { ttlMs: 3_600_000 });
-  const index = await lastIndex();
+  const termOf = async () => (await cluster.metrics(1)).Ok.current_term;
+  const [index, term] = [await lastIndex(), await termOf()];
   await sleep(300_000);
+  if ((await termOf()) !== term) console.log('there was an election, after which the steps start short');
   console.log(`entries in five minutes with a lease of an hour: ${(await lastIndex()) - index}`);
   await lease.release();
 }

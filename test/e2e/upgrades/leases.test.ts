@@ -49,6 +49,7 @@ test('a lock keeps its holder in a rolling upgrade, and then passes to clients o
   await untilWaiting(2);
   expect(await leases.get('/l')).toMatchObject({ token });
   expect(await endHolder()).toBe(0);
-  await (await next).release();
-  expect(await endWaiter()).toBe(0);
+  // On an overloaded machine, a waiter can miss its turn, so either of them may be first.
+  const [status] = await Promise.all([endWaiter(), next.then((lease) => lease.release())]);
+  expect(status).toBe(0);
 });

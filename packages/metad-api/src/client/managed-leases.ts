@@ -19,6 +19,7 @@ import {
   type WriteResult,
 } from './manage-call.ts';
 import type { PageBody } from './managed-records.ts';
+import { MetadError } from './metad-error.ts';
 import { pause } from './node-ring.ts';
 
 /** A lease as a reader sees it. A node of release 0.11.0 sends only the fields of `Lease`. */
@@ -117,7 +118,9 @@ export class ManagedLeases {
   /** A proxy may hide from the node that a request was canceled. If this fails, the node's own time limits apply. */
   async #withdraw(path: string, waiter: string): Promise<void> {
     const request = { method: 'DELETE', target: targetOf('/v1/leases', path, { waiter }) } as const;
-    await this.#calls.write(request, { timeoutMs: WITHDRAWAL_MS }).catch(() => undefined);
+    await this.#calls.write(request, { timeoutMs: WITHDRAWAL_MS }).catch((error: unknown) => {
+      if (!(error instanceof MetadError)) throw error;
+    });
   }
 
   /** Returns the current acquisition of a lease, or null if nobody holds the lease. */

@@ -109,7 +109,7 @@ test('a resumption waits out an outage, and ends with a release', async () => {
   const propose = vi.spyOn(node.replica, 'propose');
   propose.mockResolvedValue({ type: 'refused', reason: 'unavailable', message: 'no leader' });
   await once(lease.signal, 'abort');
-  await expect(lease.resume({ signal: AbortSignal.timeout(50) })).rejects.toThrow();
+  await expect(lease.resume({ signal: AbortSignal.timeout(50) })).rejects.toThrow(/timeout/);
   const resumed = lease.resume();
   propose.mockRestore();
   expect(await resumed).toBe(true);
@@ -124,7 +124,9 @@ test.for(['signal', 'waitMs'])(
     const first = await manage.leases.acquire('/l', { ttlMs: 60_000 });
     const stop = new AbortController();
     const options = how === 'signal' ? { signal: stop.signal } : { waitMs: 1 };
-    const waiting = expect(manage.leases.acquire('/l', { ttlMs: 60_000, ...options })).rejects.toThrow();
+    const waiting = expect(manage.leases.acquire('/l', { ttlMs: 60_000, ...options })).rejects.toThrow(
+      /abort|somebody else|already hold/,
+    );
     await waitFor(() => expect(node.replica.writes.length).toBeGreaterThan(1));
     stop.abort();
     await waitFor(() => {

@@ -75,7 +75,8 @@ export class LeaseWaits {
     const { feed } = this.#parts;
     if (!feed.isLive) return;
     feed.read((view) => this.#isQueued(view, waiter));
-    const mayReturn = problem !== CLIENT_GONE && this.#absent.size < MAX_WAITS;
+    // A client that stays also disconnects when it gives up a slow attempt.
+    const mayReturn = (waiter.stays || problem !== CLIENT_GONE) && this.#absent.size < MAX_WAITS;
     if (mayReturn) {
       const absence: Absence = { waiter, deadlineSlot: null };
       this.#takeAbsent(waiter.client);

@@ -78,6 +78,30 @@ test('a client that stays keeps its place without log entries, and loses it if i
   await waitFor(async () => expect((await lease())?.waiters).toEqual(['b']));
 });
 
+test('a client that disconnects leaves the queue at once, or after a second if it has asked to stay', async () => {
+  const { port, node, lease } = await start();
+  const created = await port.must('PUT /v1/credentials/worker', { scopes: { write: ['/'] } });
+  const { token } = JSON.parse(created.text);
+  const leaving = new AbortController();
+  const replies = Object.entries({ plain: {}, staying: staying('k') }).map(([holder, headers]) =>
+    node.manage(
+      'POST',
+      '/v1/leases/l',
+      { ttl: 60, holder, wait: 30 },
+      {
+        headers: { ...headers, authorization: `Bearer ${token}` },
+        signal: leaving.signal,
+      },
+    ),
+  );
+  await waitFor(() => expect(node.apps.waiters()).toBe(2));
+  leaving.abort();
+  await Promise.allSettled(replies);
+  expect((await lease())?.waiters).toEqual(['staying']);
+  node.clock.advance(1100);
+  await waitFor(async () => expect((await lease())?.waiters).toEqual([]));
+});
+
 test('any other client leaves the queue with its 409, and gets its place back if it asks again', async () => {
   const { node, lease, wait } = await start();
   const { reply } = await wait('a', 5, { 'idempotency-key': '1' });
