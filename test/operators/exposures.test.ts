@@ -262,6 +262,12 @@ describe('an apply with several writes never shows new data to another tenant', 
       hosts: { db: { addresses: [RED] } },
       data: { nodes: { db: secret } },
     },
+    {
+      name: 'of a host that only a mapping creates',
+      before: ['network set default --tenant red'],
+      addresses: { '10.0.0.5': { mapping: { node: '/nodes/db' } } },
+      data: { nodes: { db: secret } },
+    },
   ] as { name: string; before?: string[]; data: object }[])(
     '$name',
     async ({ name: _, before = [], data, ...sections }) => {

@@ -65,6 +65,8 @@ export class HostPlanner {
   readonly #actualOwners = new Map<string, ManagedHost>();
   /** By address: the name of the host that the files give it to. */
   readonly #desiredOwners = new Map<string, string>();
+  /** The names of the hosts that the planned mappings create. */
+  readonly #mapped = new Set<string>();
   readonly #refusals: string[] = [];
   readonly #isInAnyRange: (address: string) => boolean;
 
@@ -218,7 +220,13 @@ export class HostPlanner {
       : found;
     const grant = mergeGrant(firstGrant(before), this.#desired.addresses.get(address));
     const phase = isEmpty(firstGrant(before)) && !forbidsAnything(grant) ? PHASE.addition : PHASE.access;
-    return stepOf(phase, planChange({ before, addressGrants: [{ address, ...grant }] }));
+    const step = stepOf(phase, planChange({ before, addressGrants: [{ address, ...grant }] }));
+    // The first mapping to /nodes/NAME creates the host NAME.
+    const name = phase === PHASE.addition ? nameIn(grant.mapping) : null;
+    if (name === null || [this.#actual.hosts, this.#desired.hosts, this.#mapped].some((all) => all.has(name)))
+      return step;
+    this.#mapped.add(name);
+    return { ...step, createdHost: name };
   }
 
   /**
