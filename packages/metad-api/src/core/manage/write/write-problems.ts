@@ -55,7 +55,8 @@ function describeObstacle(obstacle: Obstacle, mayReadRules: boolean): Problem {
       return advised(
         {
           reason: 'noLongerKept',
-          message: 'this version cannot be undone, because the content that it replaced is no longer kept',
+          message:
+            'this version cannot be undone, because it does not exist, or the content that it replaced is no longer kept',
         },
         'GET /v1/history shows which versions can be undone',
         'readHistory',

@@ -45,6 +45,7 @@ test('old reads and undos are refused only if they need an erased value', async 
   for (const version of [2, 4])
     await refused(410, /no longer kept/, 'POST /v1/undo', { version, overwrite: true, expose: true });
   await refused(409, /erase/, 'POST /v1/undo', { version: 5 });
+  await refused(410, /does not exist/, 'POST /v1/undo', { version: 99 });
   await must('POST /v1/undo', { version: 3 });
 });
 
