@@ -128,6 +128,7 @@ function ask(
     chunks: readonly (string | Buffer)[];
     isChunked?: boolean;
     key?: string;
+    headers?: Record<string, string>;
   },
 ): Promise<Answer> {
   const { path = '/write', method = 'POST', chunks, isChunked = false, key } = options;
@@ -135,6 +136,7 @@ function ask(
   const headers = {
     ...(isChunked ? { 'transfer-encoding': 'chunked' } : { 'content-length': length }),
     ...(key === undefined ? {} : { 'Idempotency-Key': key }),
+    ...options.headers,
   };
   return new Promise((resolve, reject) => {
     const sent = request({ port, path, method, headers, agent: false }, (response) => {
@@ -158,6 +160,8 @@ test.each([
   ['a write in pieces', 200, { chunks: ['{"Put":{"key":"a",', '"value":"ä"}}'] }],
   ['a write with a key', 200, { chunks: [PUT], key: 'k-1' }],
   ['an invalid Idempotency-Key', 400, { chunks: [PUT], key: 'two words' }],
+  ['a write with If-Match', 400, { chunks: [PUT], headers: { 'If-Match': '"1"' } }],
+  ['a write with If-None-Match', 400, { chunks: [PUT], headers: { 'If-None-Match': '*' } }],
   ['a deletion', 200, { chunks: ['{"Del":{"key":"/a/b"}}'] }],
   ['a byte order mark', 200, { chunks: [`\ufeff${PUT}`] }],
   ['no body', 400, { chunks: [] }],

@@ -9,6 +9,7 @@ import { namesIn } from '../routing/schemas.ts';
 
 /** Every route accepts this parameter. */
 const PRETTY = 'pretty';
+const CONDITIONS = ['if-match', 'if-none-match'];
 const PREVIEW_PATH = '/v1/batch-preview';
 /**
  * These parameters must not be empty, or an unset shell variable would select the wrong hosts. Other empty parameters
@@ -36,7 +37,8 @@ export function checkTarget(c: PortContext, target: Checked<Target>, endpoints: 
       ? null
       : findNameProblem(http.target, endpoint.basePath, mayEndInSlash(http.method, path, below))) ??
     checkParameters(c, query, endpoints) ??
-    findIgnoredHeader(c, endpoint)
+    findIgnoredHeader(c, endpoint) ??
+    findIgnoredCondition(c, endpoint)
   );
 }
 
@@ -61,6 +63,18 @@ function findIgnoredHeader(c: PortContext, { basePath, ownHeaders }: Endpoint): 
     );
   const mistake = sent.includes('lease') ? 'cannot depend on a lease' : 'has no such header';
   return badRequest(`${route} ${mistake}; omit ${sent}`);
+}
+
+/** A write that ignored `If-Match` or `If-None-Match` could overwrite changes that its sender wants to keep. */
+function findIgnoredCondition(c: PortContext, { basePath, need, ownHeaders }: Endpoint): Problem | null {
+  const { http } = c.var;
+  if (ownHeaders === null) return null;
+  const isSent = CONDITIONS.some((name) => !ownHeaders.has(name) && http.header(name) !== undefined);
+  // `POST /read` changes nothing.
+  if (!isSent || need?.scopes.join() === 'read') return null;
+  return badRequest(
+    `${http.method} ${basePath} does not support If-Match or If-None-Match; use them on the manage port, to write data, mappings, rules, hosts, profiles, ranges or networks`,
+  );
 }
 
 /**

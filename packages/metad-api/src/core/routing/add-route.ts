@@ -1,5 +1,5 @@
 import type { RouteConfig, RouteHandler } from '@hono/zod-openapi';
-import type { Handler, MiddlewareHandler, ValidationTargets } from 'hono';
+import type { Handler, ValidationTargets } from 'hono';
 import { z } from 'zod';
 import type { Problem } from '../http/problem.ts';
 import type { PortApp, PortContext, PortEnv } from './context.ts';
@@ -16,17 +16,6 @@ type Check = (c: PortContext) => Problem | null;
 const NOTHING: Readonly<Record<string, string>> = Object.freeze({});
 
 const addedRoutes = new WeakSet<RouteConfig>();
-const checksByMiddleware = new WeakMap<object, Check>();
-
-/** Returns a check as a `middleware` of routes. `addRoute` runs it with its own checks, so requests stay plain. */
-export function checking(check: Check): MiddlewareHandler<PortEnv> {
-  const middleware: MiddlewareHandler<PortEnv> = async (c, next) => {
-    const problem = check(c);
-    return problem === null ? await next() : respond(c, problem);
-  };
-  checksByMiddleware.set(middleware, check);
-  return middleware;
-}
 
 /**
  * Adds a route to the app and to its OpenAPI document. Unlike `app.openapi`, it validates the request against the
@@ -42,8 +31,7 @@ export function addRoute<Route extends RouteConfig>(
   handler: RouteHandler<Route, PortEnv>,
 ): void {
   const { middleware = [], ...declared }: RouteConfig = route;
-  const ownCheck = checksByMiddleware.get(middleware);
-  const checks = [...(ownCheck ? [ownCheck] : []), ...checksOf(declared)];
+  const checks = checksOf(declared);
   const validating: Handler<PortEnv> = (c) => {
     for (const check of checks) {
       const problem = check(c);
@@ -53,7 +41,7 @@ export function addRoute<Route extends RouteConfig>(
   };
   addedRoutes.add(declared);
   app.openAPIRegistry.registerPath(declared);
-  for (const one of [ownCheck ? [] : middleware, validating].flat()) app.on(route.method, route.path, one);
+  for (const one of [middleware, validating].flat()) app.on(route.method, route.path, one);
 }
 
 export function isAdded(declared: RouteConfig | undefined): boolean {

@@ -55,7 +55,7 @@ export interface Endpoint {
   readonly isAudited: boolean;
   /** Whether a key must not occur twice in one object of the body. */
   readonly needsUniqueKeys: boolean;
-  /** The `X-Metad-` headers that a request may have. Null for a read, which may have any. */
+  /** The `X-Metad-` headers and the conditions that a request may have. Null for a read, which may have any. */
   readonly ownHeaders: ReadonlySet<string> | null;
   /** Set if no route has this path and method: 404 or 405. */
   readonly miss?: Problem;

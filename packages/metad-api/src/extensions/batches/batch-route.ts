@@ -29,7 +29,6 @@ import {
   writeTree,
 } from '../../core/manage/commands/tree-commands.ts';
 import { WriteSize } from '../../core/manage/commands/write-size.ts';
-import { refuseConditions } from '../../core/manage/write/conditions.ts';
 import { WRITE_REQUEST, WRITE_RESPONSES, write } from '../../core/manage/write/write.ts';
 import { addRoute } from '../../core/routing/add-route.ts';
 import type { Merged, Untyped, WideShapeOf } from '../../core/routing/client-types.ts';
@@ -162,7 +161,6 @@ export function batchRoute(app: PortApp, treeKinds: TreeKinds, parts: BatchParts
     summary:
       'Write data, mappings, rules, hosts, profiles and ranges together: all operations are applied, or none',
     ...needs(['write', 'rules', 'addresses'], { byPath: true }),
-    middleware: refuseConditions,
     request: { ...WRITE_REQUEST, body: jsonBody(jsonDescribedBy(batchOf(CONDITION, OPERATION))) },
     responses: WRITE_RESPONSES,
   });

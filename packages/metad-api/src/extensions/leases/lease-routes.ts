@@ -12,7 +12,6 @@ import {
   FORMAT_QUERY,
   type ManageParts,
 } from '../../core/manage/base/common.ts';
-import { refuseConditions } from '../../core/manage/write/conditions.ts';
 import { findLeaseProblem } from '../../core/manage/write/lease-headers.ts';
 import { propose, WRITE_HEADERS, WRITE_REQUEST, WRITE_RESPONSES } from '../../core/manage/write/write.ts';
 import { record } from '../../core/render/document.ts';
@@ -89,7 +88,6 @@ const RELEASE = createRoute({
   method: 'delete',
   operationId: 'releaseLease',
   summary: 'Release a lease and delete its values, or stop waiting for it',
-  middleware: refuseConditions,
   request: { query: RELEASE_QUERY, headers: WRITE_HEADERS },
   responses: WRITE_RESPONSES,
 });
@@ -98,7 +96,6 @@ const ACQUIRE = createRoute({
   method: 'post',
   operationId: 'acquireLease',
   summary: 'Acquire a lease, or wait until it is free',
-  middleware: refuseConditions,
   request: { ...WRITE_REQUEST, headers: ACQUIRE_HEADERS, body: jsonBody(BODY) },
   responses: documentResponses('The sender holds the lease', ACQUIRED),
 });

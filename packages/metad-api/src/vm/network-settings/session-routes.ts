@@ -4,7 +4,6 @@ import type { SessionChange } from '../../client/dry-runs.ts';
 import { clientInAnySpelling } from '../../core/http/client-name.ts';
 import { type Problem, tooLarge } from '../../core/http/problem.ts';
 import { documentAnswer, documentResponses, READ_QUERY } from '../../core/manage/base/common.ts';
-import { refuseConditions } from '../../core/manage/write/conditions.ts';
 import { requestKeyOf, WRITE_REQUEST, WRITE_RESPONSES, write } from '../../core/manage/write/write.ts';
 import { record } from '../../core/render/document.ts';
 import { addRoute } from '../../core/routing/add-route.ts';
@@ -87,7 +86,6 @@ export function sessionRoutes(app: PortApp, parts: SessionRouteParts): void {
     tags: ['sessions'],
     summary: 'Change which clients need a session token',
     ...needs(['admin']),
-    middleware: refuseConditions,
     request: { ...WRITE_REQUEST, body: jsonBody(CHANGE) },
     'x-max-body-values': MAX_CLIENTS + FEW_VALUES,
     responses: WRITE_RESPONSES,

@@ -13,7 +13,6 @@ import {
   pageSchema,
   READ_QUERY,
 } from '../../core/manage/base/common.ts';
-import { refuseConditions } from '../../core/manage/write/conditions.ts';
 import { WRITE_REQUEST, WRITE_RESPONSES, write } from '../../core/manage/write/write.ts';
 import { type Document, record } from '../../core/render/document.ts';
 import { addRoute } from '../../core/routing/add-route.ts';
@@ -83,7 +82,6 @@ const RESET = createRoute({
   summary:
     "Remove the SSH host keys and the password that a host's guest has posted, so that the guest can post them again",
   ...needs(['rules']),
-  middleware: refuseConditions,
   request: WRITE_REQUEST,
   responses: WRITE_RESPONSES,
 });

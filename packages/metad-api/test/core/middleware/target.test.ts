@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest';
 import { declarationsOf } from '../../../src/core/routing/endpoints.ts';
+import { namesIn } from '../../../src/core/routing/schemas.ts';
 import { ObservedNode } from '../../support/observed-nodes.ts';
 
 const listIn = ({ headers }: Response): unknown[] => JSON.parse(headers.get('x-metad-warning') ?? '[]');
@@ -42,4 +43,24 @@ test('a write with an unknown parameter, or with a body that it would ignore, ch
     expect([response.status, await response.text()]).toEqual([400, expect.stringContaining(advice)]);
   }
   expect(node.replica.writes).toHaveLength(writes);
+});
+
+test('each write that declares no condition refuses one', async () => {
+  const node = new ObservedNode();
+  const routes = declarationsOf(node.apps.manage.app).filter(
+    ({ method, request }) => method !== 'get' && !namesIn(request?.headers).includes('if-match'),
+  );
+  expect(routes.length).toBeGreaterThan(15);
+  for (const { method, path } of routes) {
+    const target = path.replace(/:\w+(?:\{.*?\}(?=\/|$))?/g, '1');
+    for (const name of ['If-Match', 'If-None-Match']) {
+      const response = await node.manage(method.toUpperCase(), target, undefined, {
+        headers: { [name]: '*' },
+      });
+      expect([response.status, await response.text()], `${method} ${target}`).toEqual([
+        400,
+        expect.stringContaining('does not support If-Match or If-None-Match'),
+      ]);
+    }
+  }
 });

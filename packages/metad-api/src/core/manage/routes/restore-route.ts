@@ -1,6 +1,5 @@
 import { createRoute } from '@hono/zod-openapi';
 import type { ManageParts } from '../../../core/manage/base/common.ts';
-import { refuseConditions } from '../../../core/manage/write/conditions.ts';
 import { WRITE_REQUEST, WRITE_RESPONSES, write } from '../../../core/manage/write/write.ts';
 import { addRoute } from '../../../core/routing/add-route.ts';
 import type { PortApp } from '../../../core/routing/context.ts';
@@ -17,7 +16,6 @@ export function restoreRoute(app: PortApp, parts: ManageParts): void {
     summary:
       'Confirm a restore, so that the cluster serves guests and gateways. This does not change the data version',
     ...needs(['admin']),
-    middleware: refuseConditions,
     request: WRITE_REQUEST,
     responses: WRITE_RESPONSES,
   });

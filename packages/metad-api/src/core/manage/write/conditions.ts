@@ -3,7 +3,6 @@ import { segmentsOf } from '@metad/kv-store/internal';
 import { z } from 'zod';
 import { readEtags } from '../../http/etag.ts';
 import { badRequest, type Checked, ok, refuse } from '../../http/problem.ts';
-import { checking } from '../../routing/add-route.ts';
 import { notAnAddress } from '../commands/named-network.ts';
 import type { TreeKind } from '../commands/tree-commands.ts';
 import { WRITE_HEADERS } from './write.ts';
@@ -61,15 +60,6 @@ export function conditionsOfRecord(
   );
   return ok([...conditions.value, ...ofData]);
 }
-
-/** Refuses conditions where they are not supported. Ignoring them could overwrite changes that the client wants to keep. */
-export const refuseConditions = checking(({ var: { http } }) =>
-  (http.header('if-match') ?? http.header('if-none-match')) === undefined
-    ? null
-    : badRequest(
-        'If-Match and If-None-Match are only supported for data, mappings, rules, hosts, profiles, ranges and networks',
-      ),
-);
 
 function readMatch(header: string, at: Pick<Precondition, 'tree' | 'path'>): Checked<Precondition> {
   const list = readEtags(header);

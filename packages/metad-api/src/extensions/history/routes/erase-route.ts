@@ -11,7 +11,6 @@ import {
   type ManageParts,
   WRITE_QUERY,
 } from '../../../core/manage/base/common.ts';
-import { refuseConditions } from '../../../core/manage/write/conditions.ts';
 import { WRITE_REQUEST, WRITE_RESPONSES, write } from '../../../core/manage/write/write.ts';
 import { type Document, record } from '../../../core/render/document.ts';
 import { addRoute } from '../../../core/routing/add-route.ts';
@@ -39,7 +38,6 @@ const ERASE = createRoute({
   summary:
     'Permanently remove the old values at and below a path from the history. Each node then rewrites its database files',
   ...needs(['admin']),
-  middleware: refuseConditions,
   request: { ...WRITE_REQUEST, body: jsonBody(BODY) },
   'x-max-body-values': FEW_VALUES,
   responses: WRITE_RESPONSES,

@@ -16,7 +16,6 @@ import {
 } from '../../../core/manage/base/common.ts';
 import { findReadLack } from '../../../core/manage/base/permissions.ts';
 import type { TreeKinds } from '../../../core/manage/commands/tree-commands.ts';
-import { refuseConditions } from '../../../core/manage/write/conditions.ts';
 import { WRITE_REQUEST, WRITE_RESPONSES, write } from '../../../core/manage/write/write.ts';
 import { addRoute } from '../../../core/routing/add-route.ts';
 import type { WideShapeOf } from '../../../core/routing/client-types.ts';
@@ -247,7 +246,6 @@ function undoRoute(app: PortApp, parts: HistoryParts): void {
     tags: ['history'],
     summary: 'Undo a version: restore the content that it removed or replaced',
     ...needs(['write', 'rules'], { byPath: true }),
-    middleware: refuseConditions,
     request: { ...WRITE_REQUEST, body: jsonBody(UNDO) },
     'x-max-body-values': FEW_VALUES,
     responses: WRITE_RESPONSES,

@@ -21,7 +21,6 @@ import {
   type ManageParts,
   READ_QUERY,
 } from '../../../core/manage/base/common.ts';
-import { refuseConditions } from '../../../core/manage/write/conditions.ts';
 import { WRITE_REQUEST, WRITE_RESPONSES, write } from '../../../core/manage/write/write.ts';
 import { type Document, record } from '../../../core/render/document.ts';
 import { problemAnswer } from '../../../core/render/render.ts';
@@ -89,7 +88,6 @@ const TURN_OFF = createRoute({
   tags: ['identity'],
   summary: 'Turn identity tokens off, and withdraw all signing keys',
   ...needs(['admin']),
-  middleware: refuseConditions,
   request,
   responses: WRITE_RESPONSES,
 });
