@@ -6,7 +6,7 @@
  */
 
 export { isPlaceName, MAX_PLACE_NAME_LENGTH } from './client/backup-places.ts';
-export { authorOf } from './core/credentials/author.ts';
+export { authorOf, isAuthor } from './core/credentials/author.ts';
 export { ADMIN, type Identity, settingOfCertificate } from './core/credentials/credential.ts';
 export { findLack } from './core/credentials/permission.ts';
 export { credentialsIn, storedCredentials } from './core/credentials/stored-credentials.ts';

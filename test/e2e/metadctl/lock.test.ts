@@ -53,7 +53,7 @@ describe.concurrent('the processes of lock', { ...LINUX_ONLY }, () => {
     const waiting = lock('/once', '--', 'sh', '-c', 'echo "got $METAD_LEASE_ID $METAD_LEASE_TOKEN"; exit 7');
     expect([(await refused.exited).code, refused.log]).toEqual([
       4,
-      expect.stringMatching(/^metadctl: .*\/once/),
+      'metadctl: the lease /once was not free in time, so the command was not started; metadctl lease list /once shows the holder\n',
     ]);
     await held.release();
     expect([(await waiting.exited).code, waiting.log]).toEqual([
@@ -186,6 +186,22 @@ test('a script under lock attaches values to the lease, even unchanged ones', LI
     code: 2,
     output: expect.stringContaining('METAD_LEASE_ID'),
   });
+});
+
+test('put shows the value that a lease takes over, and never advises to undo the write of somebody else', async () => {
+  const { data, leases } = cluster.client();
+  await data.merge('/taken/over', 'old');
+  const { id } = await leases.acquire('/taking', { ttlMs: 600_000 });
+  expect((await run('put --lease /taken/over new', id)).output).toMatch(
+    /^~ \/taken\/over +old → new\nDone\. To reverse this/,
+  );
+  await data.merge('/taken/unrelated', '1');
+  for (const line of ['put --lease /taken/over new', 'put /taken/over new'])
+    expect((await run(line, id)).output, line).toMatch(/new → new\nDone\. .*nothing to undo\.\n$/);
+  await data.merge('/taken/over', 'new', { lease: { id } });
+  const file = join(cluster.scratch('taken'), 'state.yaml');
+  writeFileSync(file, 'data: { taken: { over: new } }');
+  expect((await run(`apply ${file} --yes`)).output).toContain('nothing to undo');
 });
 
 test('inside a lock, each kind of write fails once the lease has passed on', async () => {

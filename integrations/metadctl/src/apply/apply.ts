@@ -189,11 +189,14 @@ function describePlan({ parts }: Plan, changes: readonly Difference[], flags: Ap
 }
 
 function describeResults(results: readonly WriteResult[], hasTriedToWrite: boolean): string {
-  const [first, last] = [results[0], results.at(-1)];
-  if (first === undefined || last === undefined)
+  const [first] = results;
+  if (first === undefined)
     return hasTriedToWrite
       ? 'These changes have been made meanwhile, by somebody else or by an earlier attempt.'
       : '';
-  if (first === last) return `Done. ${undoAdvice(first)}`;
-  return `Done in ${plural(results.length, 'write')}, from version ${first.version} to ${last.version}. To reverse them, run metadctl undo for each write, newest first.`;
+  // A write that changes no value, such as one that only makes the value of a lease permanent, has no version of its own.
+  const versions = results.filter(({ isUnchanged }) => !isUnchanged);
+  const [oldest = first, newest = oldest] = [versions[0], versions.at(-1)];
+  if (oldest === newest) return `Done. ${undoAdvice(oldest)}`;
+  return `Done in ${plural(versions.length, 'write')}, from version ${oldest.version} to ${newest.version}. To reverse them, run metadctl undo for each write, newest first.`;
 }

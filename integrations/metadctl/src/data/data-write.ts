@@ -93,7 +93,11 @@ async function planPut(
     { client, signal },
     { requiresUnchanged: hasWildcard, isMerge: !replace },
   );
-  return { ...plan, needsConsent: hasWildcard };
+  // The plan treats a rewritten value as new, but the user must see what it replaces.
+  const differences = plan.differences.map((one) =>
+    one.from === null ? { ...one, from: content.values.get(one.place) ?? null } : one,
+  );
+  return { ...plan, differences, needsConsent: hasWildcard };
 }
 
 function documentOf(value: string | undefined, flags: PutFlags): Parsed {

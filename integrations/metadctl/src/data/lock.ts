@@ -1,7 +1,8 @@
 import { constants } from 'node:os';
 import { reasonOf } from '@metad/cluster-api/internal';
+import { MAX_LEASE_MS, ROOT } from '@metad/kv-store/internal';
 import type { HeldLease } from '@metad/metad-api/client';
-import { readSeconds } from '@metad/metad-api/internal';
+import { isAuthor, readSeconds } from '@metad/metad-api/internal';
 import { type Command, InvalidArgumentError, Option } from 'commander';
 import { parseWrittenPath } from '../framework/argument-parsers.ts';
 import { conflict, rethrowConflict, SilentExit } from '../framework/command-error.ts';
@@ -54,11 +55,11 @@ export function lockCommand(): Command {
     'lock',
     'Run a command while holding a lease, so that only one machine runs it at a time.',
   )
-    .argument('<name>', 'Name of the lease, a path such as /locks/backup', parseWrittenPath)
+    .argument('<name>', 'Name of the lease, a path such as /locks/backup', parseName)
     .argument('<command...>', 'Program and arguments to run. Put -- before the program name')
     .addOption(
       new Option('--ttl <time>', 'How long the lease lasts without a renewal, from 1s to 24h')
-        .argParser(parseTime)
+        .argParser(parseTtl)
         .default(20_000, '20s'),
     )
     .option(
@@ -66,7 +67,11 @@ export function lockCommand(): Command {
       'How long to wait while somebody else holds the lease (default: no limit)',
       parseTime,
     )
-    .option('--holder <name>', 'Name that readers of the lease see (default: the author of your writes)')
+    .option(
+      '--holder <name>',
+      'Name that readers of the lease see (default: the author of your writes)',
+      parseHolder,
+    )
     .addHelpText('after', NOTES)
     .sessionAction(async (session, name: string, command: readonly string[], flags: LockFlags) => {
       const end = await new LockRun(session).run(name, command, flags);
@@ -80,6 +85,33 @@ function parseTime(text: string): number {
   const seconds = readSeconds(text);
   if (seconds >= 0) return seconds * 1000;
   throw new InvalidArgumentError('Expected a duration, such as 30s or 5m.');
+}
+
+function parseTtl(text: string): number {
+  const ms = parseTime(text);
+  if (ms >= 1000 && ms <= MAX_LEASE_MS) return ms;
+  throw new InvalidArgumentError('Expected a duration from 1s to 24h.');
+}
+
+function parseName(text: string): string {
+  const name = parseWrittenPath(text);
+  if (name !== ROOT) return name;
+  throw new InvalidArgumentError('Expected a path such as /locks/backup.');
+}
+
+function parseHolder(text: string): string {
+  if (isAuthor(text)) return text;
+  throw new InvalidArgumentError(
+    'Expected 1 to 128 printable characters, without leading or trailing spaces.',
+  );
+}
+
+function rethrowRefusal(name: string, error: unknown): never {
+  // The cluster's message is for programs: it may advise to renew the lease, because two runs can share a holder name.
+  if (Object(error).details?.remedy !== 'waitForLease') rethrowConflict(error);
+  throw conflict(
+    `the lease ${name} was not free in time, so the command was not started; metadctl lease list ${name} shows the holder`,
+  );
 }
 
 class LockRun {
@@ -112,7 +144,7 @@ class LockRun {
     const { signal } = this.#waiting;
     const lease = await this.#session.client.leases
       .acquire(name, { ttlMs: flags.ttl, waitMs: flags.wait, holder: flags.holder, signal })
-      .catch((error: unknown) => this.#fatalSignal ?? rethrowConflict(error));
+      .catch((error: unknown) => this.#fatalSignal ?? rethrowRefusal(name, error));
     if (typeof lease === 'string') return lease;
     try {
       const status = signal.aborted ? 0 : await this.#runHolding(lease, command);

@@ -3,9 +3,16 @@ import type { Command } from 'commander';
 
 /** Returns the sentences to append to the error of a request to `--endpoints`: the outcome and the next step. */
 export function failureAdvice(command: Command, error: MetadError, hasSentWrite: boolean): string[] {
+  const isLock = command.name() === 'lock';
   if (error.kind === 'unknownOutcome' && error.mayHaveApplied)
     return [
-      'The outcome is unknown, because the request may have been applied; check the result before you run the command again',
+      isLock
+        ? 'The command was not started. If the cluster still grants the lease, it expires after its duration'
+        : 'The outcome is unknown, because the request may have been applied; check the result before you run the command again',
+    ];
+  if (!isLock && isLeaseForbidden(error))
+    return [
+      "Inside metadctl lock, each write needs that scope for the lease's name. To write without the lease, unset METAD_LEASE_ID",
     ];
   if (error.kind !== 'unavailable') return [];
   // These commands read before they write, so without a quorum their error is about a read.
@@ -13,6 +20,11 @@ export function failureAdvice(command: Command, error: MetadError, hasSentWrite:
   const outcome = isWriteCommand && !hasSentWrite ? ['Nothing was written'] : [];
   const step = nextStep(command, error);
   return step === null ? outcome : [...outcome, step];
+}
+
+function isLeaseForbidden({ status, message }: MetadError): boolean {
+  const name = process.env.METAD_LEASE_ID?.replace(/^\d+/, '');
+  return status === 403 && name !== undefined && message.endsWith(`the scope "write" for ${name}`);
 }
 
 function nextStep(command: Command, { status, cause }: MetadError): string | null {

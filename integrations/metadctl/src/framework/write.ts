@@ -267,7 +267,9 @@ export function joinWarnings(previewed: readonly string[], results: readonly Wri
 
 export const NO_UNDO = 'if you make this write, metadctl undo will not be able to reverse it';
 
-export function undoAdvice({ version, isFinal }: WriteResult): string {
+export function undoAdvice({ version, isFinal, isUnchanged }: WriteResult): string {
+  // Such a write returns the version of an earlier write, which may be somebody else's.
+  if (isUnchanged) return 'No value has changed, so there is nothing to undo.';
   return isFinal
     ? "This can't be undone, because the history did not have enough space to keep the removed content."
     : `To reverse this, run metadctl undo ${version}.`;

@@ -1,6 +1,6 @@
 import { MetadError } from '@metad/metad-api/client';
 import { Command } from 'commander';
-import { expect, test } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
 import { failureAdvice } from '../../src/framework/failure-advice.ts';
 
 test('a write that got no response has an unknown outcome', () => {
@@ -8,4 +8,22 @@ test('a write that got no response has an unknown outcome', () => {
   expect(failureAdvice(new Command('put').option('--dry_run'), lost, true)).toEqual([
     expect.stringContaining('The outcome is unknown'),
   ]);
+});
+
+test('lock says that its command has not run, although the acquisition may have been applied', () => {
+  const lost = new MetadError('unknownOutcome', 'timed out', { mayHaveApplied: true });
+  expect(failureAdvice(new Command('lock'), lost, true)).toEqual([
+    expect.stringContaining('The command was not started'),
+  ]);
+});
+
+test('a missing scope for the lease of the enclosing lock is explained', () => {
+  vi.stubEnv('METAD_LEASE_ID', '17/red/lock');
+  onTestFinished(() => void vi.unstubAllEnvs());
+  const adviceFor = (name: string, path: string) => {
+    const message = `the credential "blue" does not have the scope "write" for ${path}`;
+    return failureAdvice(new Command(name), new MetadError('forbidden', message, { status: 403 }), true);
+  };
+  expect(adviceFor('put', '/red/lock')).toEqual([expect.stringContaining('unset METAD_LEASE_ID')]);
+  expect([adviceFor('put', '/green/red/lock'), adviceFor('lock', '/red/lock')]).toEqual([[], []]);
 });
