@@ -10,9 +10,9 @@ export function failureAdvice(command: Command, error: MetadError, hasSentWrite:
         ? 'The command was not started. If the cluster still grants the lease, it expires after its duration'
         : 'The outcome is unknown, because the request may have been applied; check the result before you run the command again',
     ];
-  if (!isLock && isLeaseForbidden(error))
+  if (error.status === 403 && hasSentWrite && !isLock && process.env.METAD_LEASE_ID)
     return [
-      "Inside metadctl lock, each write needs that scope for the lease's name. To write without the lease, unset METAD_LEASE_ID",
+      'Inside metadctl lock, a write also needs the scope "write" for the name of the lease. If only that scope is missing, unset METAD_LEASE_ID to write without the lease',
     ];
   if (error.kind !== 'unavailable') return [];
   // These commands read before they write, so without a quorum their error is about a read.
@@ -20,11 +20,6 @@ export function failureAdvice(command: Command, error: MetadError, hasSentWrite:
   const outcome = isWriteCommand && !hasSentWrite ? ['Nothing was written'] : [];
   const step = nextStep(command, error);
   return step === null ? outcome : [...outcome, step];
-}
-
-function isLeaseForbidden({ status, message }: MetadError): boolean {
-  const name = process.env.METAD_LEASE_ID?.replace(/^\d+/, '');
-  return status === 403 && name !== undefined && message.endsWith(`the scope "write" for ${name}`);
 }
 
 function nextStep(command: Command, { status, cause }: MetadError): string | null {

@@ -20,10 +20,9 @@ test('lock says that its command has not run, although the acquisition may have 
 test('a missing scope for the lease of the enclosing lock is explained', () => {
   vi.stubEnv('METAD_LEASE_ID', '17/red/lock');
   onTestFinished(() => void vi.unstubAllEnvs());
-  const adviceFor = (name: string, path: string) => {
-    const message = `the credential "blue" does not have the scope "write" for ${path}`;
-    return failureAdvice(new Command(name), new MetadError('forbidden', message, { status: 403 }), true);
-  };
-  expect(adviceFor('put', '/red/lock')).toEqual([expect.stringContaining('unset METAD_LEASE_ID')]);
-  expect([adviceFor('put', '/green/red/lock'), adviceFor('lock', '/red/lock')]).toEqual([[], []]);
+  const error = new MetadError('forbidden', 'a scope is missing', { status: 403 });
+  const adviceFor = (name: string, hasSentWrite: boolean) =>
+    failureAdvice(new Command(name), error, hasSentWrite);
+  expect(adviceFor('put', true)).toEqual([expect.stringContaining('unset METAD_LEASE_ID')]);
+  expect([adviceFor('get', false), adviceFor('lock', true)]).toEqual([[], []]);
 });
