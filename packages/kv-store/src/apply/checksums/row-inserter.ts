@@ -20,7 +20,10 @@ export class RowInserter<Row extends readonly Column[]> {
   readonly #statements = new Map<number, Database.Statement<Column[]>>();
   #rows: Row[] = [];
 
-  /** With `replaces`, a row replaces the row with the same key. Otherwise such a row is an error, and an insert is faster, because SQLite keeps no journal for it. */
+  /**
+   * With `replaces`, a row replaces the row with the same key. Otherwise such a row is an error, and an insert is faster,
+   * because SQLite keeps no journal for it.
+   */
   constructor(db: Database.Database, table: string, { replaces = false } = {}) {
     this.#db = db;
     this.#table = table;

@@ -57,6 +57,11 @@ export class RecordEdits {
     );
   }
 
+  /** Call it before each use if another connection writes the table. */
+  forgetUsedKinds(): void {
+    this.#usedKinds.clear();
+  }
+
   get(kind: RowKind, name: string): string | null {
     return this.#editOf(kind, name).value;
   }

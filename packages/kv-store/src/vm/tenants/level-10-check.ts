@@ -31,6 +31,7 @@ export function createLevel10Check(
     new SettingsTable(db),
   ];
   return (operations) => {
+    records.forgetUsedKinds();
     const hosts = new HostEdits(records, rows, ANY_STEP);
     const plan = new HostPlan(hosts, settings, TENANT_DATA_LEVEL);
     if ('cause' in plan.expand(operations, { isByAdmin: true })) return null;
