@@ -44,6 +44,8 @@ const TREES = [
   ASIDE_INDEX,
   'sqlite_schema',
   'rules_by_host',
+  'registry_by_key',
+  'settings_by_key',
   ...TABLES,
   ...INDEXED.map((table) => `sqlite_autoindex_${table}_1`),
 ];

@@ -48,7 +48,7 @@ export function giveOldLayout(file: string): void {
     db.exec(`ALTER TABLE ${name} RENAME TO moved; ${sql}, WITHOUT ROWID;
       INSERT INTO ${name} SELECT * FROM moved; DROP TABLE moved`);
   }
-  for (const sql of indexes) db.exec(sql);
+  for (const sql of indexes) db.exec(sql.replace('CREATE INDEX', 'CREATE INDEX IF NOT EXISTS'));
   db.close();
 }
 
