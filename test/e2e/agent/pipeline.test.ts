@@ -81,11 +81,14 @@ test("the manual's pipeline, after a restart of every node", {
   await guests[0]?.kill();
   const cancelled = start('cancelled');
   await waitUntil(async () => (await values())[0] === 'cancelled', 'the write for the canary');
-  expect(await run('at-once')).toMatchObject({ code: 4, output: expect.stringContaining('somebody else') });
+  expect(await run('at-once')).toMatchObject({
+    code: 4,
+    output: expect.stringContaining('the lease /locks/web was not free in time'),
+  });
   expect(await values()).toEqual(['cancelled', '2']);
   cancelled.signal('SIGTERM');
   await guests[0]?.start('--watch');
-  expect([(await cancelled.exited).code, await values()], cancelled.log).toEqual([1, ['2', '2']]);
+  expect([(await cancelled.exited).signal, await values()], cancelled.log).toEqual(['SIGTERM', ['2', '2']]);
 
   // The path that an agent has given up must not hold back the last run.
   await guests[1]?.kill();
