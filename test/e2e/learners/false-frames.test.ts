@@ -34,7 +34,9 @@ let before: Awaited<ReturnType<typeof stateOfVoters>>;
 
 beforeAll(async () => {
   cluster.useToken(TOKEN);
-  await cluster.form(3, '--cluster_token', TOKEN, '--manage_token', TOKEN, '--election_timeout', '1m');
+  // The tests expect one term. On a busy machine, their frames can make the leader so slow that it would hand over.
+  const oneLeader = ['--election_timeout', '1m', '--avoid_slow_leader=false'];
+  await cluster.form(3, '--cluster_token', TOKEN, '--manage_token', TOKEN, ...oneLeader);
   await cluster.manage(1, 'PUT', '/v1/hosts/web', { addresses: ['10.0.0.5'] });
   invitation = await waitUntil(async () => {
     const made = await manage().cluster.invite({ uses: null });
