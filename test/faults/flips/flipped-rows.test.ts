@@ -428,33 +428,62 @@ describe(`a single node, seed ${SEED}`, () => {
     expect(await run('backup', join(cluster.scratch('lost'), 'backup'))).toEqual(lost);
   });
 
-  test('with a learner, it refuses a write of a damaged value, and only a very large write waits for the salvage', async () => {
+  test('with learners, it refuses every write that needs a damaged row, and no learner applies one', async () => {
     const file = await reset();
     await cluster.start(1, ...FLAGS);
-    await startLearner(cluster, 2, { flags: FLAGS });
-    await cluster.stop(1);
+    for (const id of [2, 3]) await startLearner(cluster, id, { flags: FLAGS });
+    const { token } = json(await cluster.manage(1, 'POST', '/v1/leases/member', { ttl: 3600 })) as {
+      token: number;
+    };
+    await cluster.client().data.replace('/member', RIGHT, { lease: { id: `${token}/member` } });
+    await cluster.converged();
+    for (const id of [3, 1]) await cluster.stop(id);
     replaceBytes(file, RIGHT, WRONG);
     await cluster.start(1, ...FLAGS);
     await cluster.converged();
-    for (const id of [1, 2]) {
-      const write = await cluster.manage(id, 'PUT', '/v1/data/site/dns', 'new');
-      expect([write.status, write.text]).toEqual([503, expect.stringContaining('needs a damaged row')]);
-    }
-    await cluster.client().data.merge('/site', { ntp: '10.0.0.91' });
-    const many = Object.fromEntries(Array.from({ length: 25_000 }, (_, i) => [i, '']));
-    expect((await cluster.manage(1, 'PUT', '/v1/data', { many, site: { dns: 'new' } })).status).toBe(504);
-    const dnsAt = (id: number) => cluster.metadata(id, '/self/site/dns', GUEST);
-    await waitUntil(async () => (await dnsAt(2)).text.includes('new'), 'the learner to apply the write');
-    expect((await run('check', 'health')).output).toContain('"A corrupt state"');
+    const many = Object.fromEntries(Array.from({ length: 12_000 }, (_, i) => [i, '']));
+    for (const id of [1, 2])
+      for (const [method, path, body] of [
+        ['PUT', '/v1/data/site/dns', 'new'],
+        ['PUT', '/v1/data', { many, site: { dns: 'new' } }],
+        ['DELETE', `/v1/leases/member?token=${token}`, undefined],
+      ] as const) {
+        const { status, text } = await cluster.manage(id, method, path, body);
+        expect([status, text], path).toEqual([503, expect.stringContaining('needs a damaged row')]);
+      }
+    // The second learner gets the entries from the log on the voter's disk.
     await cluster.kill9(1);
+    await cluster.start(1, ...FLAGS);
+    await cluster.start(3);
+    await cluster.client([2]).data.merge('/site', { ntp: '10.0.0.91' });
+    await cluster.converged();
+    expect(json(await cluster.metadata(1, '/self/site/ntp', GUEST))).toBe('10.0.0.91');
+    for (const id of [2, 3])
+      expect(json(await cluster.metadata(id, '/self/site', GUEST))).toEqual({ dns: RIGHT, ntp: '10.0.0.91' });
+    await cluster.stop(1);
+    await salvage(file);
+    await cluster.converged();
+    expect(verdictsOf(await compareAll(cluster))).toEqual({ 1: 'agrees', 2: 'agrees', 3: 'agrees' });
+    for (const id of [2, 3]) await cluster.stop(id);
+  });
+
+  test('an acknowledged write that meets a damaged row in the replay waits for the salvage', async () => {
+    const file = await reset();
+    await cluster.start(1, ...FLAGS);
+    await cluster.client().data.merge('/site', { dns: 'new' });
+    await cluster.kill9(1);
+    // A power failure has lost the latest changes of the state.
+    for (const suffix of ['-wal', '-shm']) rmSync(file + suffix);
+    copyFileSync(join(whole, basename(file)), file);
+    replaceBytes(file, RIGHT, WRONG);
     cluster.launch(1, ...FLAGS);
     const hasStalled = () =>
       ['needs a damaged row', 'metad is up'].every((text) => cluster.process(1).log.includes(text));
     await waitUntil(hasStalled, 'the restarted node to reach the write');
-    expect((await cluster.manage(1, 'GET', '/metrics')).status).toBe(200);
+    expect((await run('check', 'health')).output).toContain('"A corrupt state"');
     expect(await cluster.stop(1)).toMatchObject({ code: 0 });
     await salvage(file);
-    expect(json(await dnsAt(1))).toBe('new');
+    expect(json(await cluster.metadata(1, '/self/site/dns', GUEST))).toBe('new');
   });
 });
 

@@ -45,6 +45,12 @@ export class VirtualLog {
     this.#endSync(changes);
   }
 
+  replace(): never {
+    throw new Error(
+      'only a row with a wrong checksum makes a node replace an entry, and the simulation has none',
+    );
+  }
+
   syncNow(): void {
     this.#options.process.met('sync finished for a snapshot');
     this.#endSync(this.#options.disk.changes);

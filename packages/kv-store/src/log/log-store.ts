@@ -18,6 +18,7 @@ import { StickyError } from '../files/sticky-error.ts';
 import { namingFile, unlessFull } from '../files/store-error.ts';
 import { rewriteWal } from '../files/wal-files.ts';
 import { checkWal } from './check-wal.ts';
+import { encodeEntry } from './entry-codec.ts';
 import { damagedLog, LogRows } from './log-rows.ts';
 import { LOG_CONNECTION, LOG_FORMAT, type LogStatements, prepareLogStatements } from './log-schema.ts';
 import { LogTransactions } from './log-transactions.ts';
@@ -171,6 +172,18 @@ export class LogStore implements LogReader {
     this.#hardState = hardState;
     this.#lastLog = logIdOfEntry(batch.entries.at(-1)) ?? this.#lastLog;
     if (batch.sync) this.#wal.noteAppend();
+  }
+
+  /**
+   * Durably replaces the payload of one entry, which no other node may have. Throws `full` with nothing changed.
+   * @internal
+   */
+  replace(entry: Entry): void {
+    assert(this.logId(entry.index)?.term === entry.term, 'a replaced entry must keep its log id');
+    const [index, , , type, payload, checksum] = encodeEntry(entry);
+    const sql = 'UPDATE entry SET type = ?, payload = ?, checksum = ? WHERE idx = ?';
+    this.#transactions.change(null, () => this.#db.prepare(sql).run(type, payload, checksum, index));
+    this.syncNow();
   }
 
   /** Syncs all batches that were appended before this call, without blocking the thread. */

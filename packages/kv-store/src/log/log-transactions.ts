@@ -52,11 +52,11 @@ export class LogTransactions {
     this.#repairRecord = extra.repairRecord ?? this.#repairRecord;
   }
 
-  /** Runs `write`, which changes only this table. Throws `full` with nothing changed. */
-  change(table: SmallTable, write: () => void): void {
+  /** Runs `write`, which changes only this table, or only entries if it is null. Throws `full` with nothing changed. */
+  change(table: SmallTable | null, write: () => void): void {
     const { marks, error, committed } = this.#options;
     const change = this.#db.transaction(() => {
-      this.#checksums.around([table], write);
+      this.#checksums.around(table === null ? [] : [table], write);
       marks.save(marks.create(committed()));
     });
     error.attempt(() => change.immediate());

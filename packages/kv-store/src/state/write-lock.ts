@@ -27,11 +27,6 @@ export class WriteLock {
     this.#checkpoints = checkpoints;
   }
 
-  /** Whether neither a worker nor, as far as is known, another process has the lock. */
-  get isFree(): boolean {
-    return !this.#jobs.isRunning && this.fault === null;
-  }
-
   /** Runs `write` when the lock is free, and again if another process took the lock first. Rejects after a close. */
   async whenFree<T>(write: () => Promise<T>): Promise<T> {
     for (const since = performance.now(); ; await sleep(RETRY_MS)) {

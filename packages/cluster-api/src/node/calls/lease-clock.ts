@@ -37,6 +37,8 @@ interface Run {
   /** The number and the sum of the steps that are not applied yet. */
   openSteps: number;
   openMs: number;
+  /** No step is due before this time, because a step that needs a damaged row is refused again and again. */
+  retryAt: number;
 }
 
 /**
@@ -86,10 +88,12 @@ export class LeaseClock {
         maxStepMs,
         openSteps: 0,
         openMs: 0,
+        retryAt: 0,
       };
     }
     const run = this.#run;
-    const waitMs = () => run.countedAt + Math.min(run.maxStepMs, stepMs - run.openMs) - now;
+    const waitMs = () =>
+      Math.max(run.countedAt + Math.min(run.maxStepMs, stepMs - run.openMs), run.retryAt) - now;
     if (waitMs() <= 0 && (run.openSteps === 0 || now - run.countedAt >= LEASE_STEP_MS)) this.#step(run);
     else this.#observe(run, now);
     return Math.min(Math.max(waitMs(), MIN_PAUSE_MS), LEASE_STEP_MS);
@@ -119,6 +123,7 @@ export class LeaseClock {
       run.openSteps -= 1;
       run.openMs -= elapsedMs;
       if (isApplied) run.workedAt = this.#now();
+      else run.retryAt = now + LEASE_STEP_MS;
     });
   }
 

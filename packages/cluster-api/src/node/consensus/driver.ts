@@ -1,5 +1,5 @@
-import type { Command, StoreError, WriteResult } from '@metad/kv-store';
-import { isFull, isLeaseCommand, isReadDamage } from '@metad/kv-store/internal';
+import type { StoreError, WriteResult } from '@metad/kv-store';
+import { isFull, isReadDamage } from '@metad/kv-store/internal';
 import {
   assert,
   type Entry,
@@ -14,6 +14,7 @@ import type { Runtime } from '../../process/runtime.ts';
 import { partsUpToMarks } from '../checks/digest-check.ts';
 import type { WriteTrace } from '../metrics/write-trace.ts';
 import { CommitNotices } from './commit-notices.ts';
+import { blankOf, HeldAppends } from './held-appends.ts';
 import type { NodeOptions, NodeStore, ReleaseNotes } from './node-options.ts';
 import { NEEDS_DAMAGED_ROW } from './node-state.ts';
 import type { Proposals } from './proposals.ts';
@@ -35,6 +36,7 @@ export interface DriverOptions {
   readonly resume: (finish: () => void) => void;
   readonly fail: (error: unknown) => void;
   readonly survives?: NodeOptions['survives'];
+  readonly isSoleVoter: () => boolean;
 }
 
 /** The Ready that is being executed, and its progress. */
@@ -75,6 +77,7 @@ interface Blocked {
 export class Driver {
   readonly #options: DriverOptions;
   readonly #outgoing: CommitNotices;
+  readonly #appends: HeldAppends;
   #turn: Turn | null = null;
   /** The step of the turn that found the disk full. */
   #blocked: Blocked | null = null;
@@ -91,6 +94,16 @@ export class Driver {
     this.#outgoing = new CommitNotices(options.runtime, (messages) =>
       options.transport.send(messages.map((message) => this.#withNote(message))),
     );
+    this.#appends = new HeldAppends({
+      holds: () => options.isSoleVoter() && this.#canApply,
+      applied: () => options.store.state.applied.index,
+      isInLog: (index) => options.store.log.logId(index) !== undefined,
+      send: (messages) => this.#outgoing.send(messages),
+    });
+  }
+
+  get #canApply(): boolean {
+    return !this.#options.storage.isSuspended && this.stateLock === null && this.lackOfSpace === null;
   }
 
   /** Whether a large entry is being applied. Later committed entries wait for it. */
@@ -109,7 +122,7 @@ export class Driver {
   /** Keeps a node with a slow disk in contact with its peers: see `Raft.takeMessagesDuringSync`. */
   sendDuringSync(): void {
     if (this.#turn !== null && this.#blocked === null)
-      this.#outgoing.send(this.#options.raft.takeMessagesDuringSync());
+      this.#appends.send(this.#options.raft.takeMessagesDuringSync());
   }
 
   /** Why the next step waits for free space on the disk. null: nothing waits. */
@@ -192,7 +205,7 @@ export class Driver {
     const snapshots = early.filter((message) => message.type === 'installSnapshot');
     for (const message of snapshots) this.#options.sendSnapshot(message);
     const others = snapshots.length === 0 ? early : early.filter(({ type }) => type !== 'installSnapshot');
-    this.#outgoing.send(others);
+    this.#appends.send(others);
   }
 
   /** Runs the steps that must follow the fsync. Does nothing if they have already run for this turn. */
@@ -285,8 +298,8 @@ export class Driver {
   }
 
   /** Applies a large entry in a thread. Meanwhile the node can lead, append and commit, but it applies nothing else. */
-  #applyLarge(entry: Entry, isSkipped = false): void {
-    const { raft, store, storage, proposals, trace, resume, fail, survives } = this.#options;
+  #applyLarge(entry: Entry): void {
+    const { raft, store, storage, trace, resume, fail, survives } = this.#options;
     const { state } = store;
     this.#largeState = state;
     const finish = (results: readonly WriteResult[]) => {
@@ -294,20 +307,15 @@ export class Driver {
       if (store.state !== state) return;
       this.#largeState = null;
       trace.applied([entry]);
-      if (isSkipped) proposals.giveUp(entry.index, SKIPPED);
       this.#settle([entry], results);
       raft.finishApplying(entry.index);
-      if (!isSkipped) return;
-      // Neither a restart nor a later member may apply the entry. The call's response leaves only after this.
-      state.makeDurable();
-      raft.compacted(store.compact(entry.index));
     };
     storage.applyLarge(entry).then(
       (results) => this.whenIdle(() => resume(() => finish(results))),
       (error: unknown) => {
         if (store.state !== state) return;
         if (isFull(error))
-          this.#blockedLarge = { step: () => this.#applyLarge(entry, isSkipped), reason: error.message };
+          this.#blockedLarge = { step: () => this.#applyLarge(entry), reason: error.message };
         else if (isReadDamage(error) && survives?.(error, 'other')) resume(() => this.#skipOrStall(entry));
         else fail(error);
       },
@@ -315,38 +323,28 @@ export class Driver {
   }
 
   /**
-   * The only voter cannot skip an entry that a learner may have applied. So it tries a small write before the proposal, and
-   * returns a refusal if the write needs a damaged row. Other errors recur when the entry is applied.
-   */
-  rehearse(command: Command): typeof SKIPPED | null {
-    const { store, survives } = this.#options;
-    const { state } = store;
-    if (command.type !== 'write' || state.membership.membership.nodes.size === 1) return null;
-    // The commands on leases have no preview.
-    if (command.operations.some(isLeaseCommand)) return null;
-    try {
-      if (state.writeLock?.isFree && state.rowsOf?.(command) !== Infinity) state.previewHere?.(command);
-      return null;
-    } catch (error) {
-      return isReadDamage(error) && survives?.(error, 'other') ? SKIPPED : null;
-    }
-  }
-
-  /**
-   * Handles an entry that needs a damaged row, on a node that no other voter can repair. The node skips the entry if
-   * nobody can have seen its effect: there is no other member, and no earlier process has acknowledged it. Otherwise the
-   * entry waits for a salvage, and the node falls behind.
+   * Handles an entry that needs a damaged row, on a node that no other voter can repair. The node replaces the entry with
+   * a blank one if nobody can have seen its effect: this process has appended it, and has not sent it. Otherwise the entry
+   * waits for a salvage, and the node falls behind.
    */
   #skipOrStall(entry: Entry): void {
     const { raft, store, proposals } = this.#options;
-    const { term, membership } = raft.place();
-    const isAlone = [membership, store.state.membership].every((one) => one.membership.nodes.size === 1);
-    if (isAlone && entry.term === term && entry.payload.type === 'command') {
-      this.#applyLarge({ ...entry, payload: { type: 'blank' } }, true);
+    const { role, term } = raft.place();
+    const isUnseen = role === 'leader' && entry.term === term && !this.#appends.hasSent(entry.index);
+    if (!isUnseen || entry.payload.type !== 'command') {
+      this.#stalledState = store.state;
+      proposals.giveUp(entry.index, { type: 'unknown', message: NEEDS_DAMAGED_ROW });
       return;
     }
-    this.#stalledState = store.state;
-    proposals.giveUp(entry.index, { type: 'unknown', message: NEEDS_DAMAGED_ROW });
+    const blank = blankOf(entry);
+    const diskFull = this.#catchDiskFull(() => store.log.replace(blank));
+    if (diskFull !== null) {
+      this.#blockedLarge = { step: () => this.#skipOrStall(entry), reason: diskFull.message };
+      return;
+    }
+    this.#appends.blank(entry.index);
+    proposals.giveUp(entry.index, SKIPPED);
+    this.#applyLarge(blank);
   }
 
   #settle(entries: readonly Entry[], results: readonly WriteResult[]): void {
@@ -358,5 +356,6 @@ export class Driver {
       proposals.settle(entry, result, membership.membership);
     });
     barriers.applied(applied.index);
+    this.#appends.send([]);
   }
 }

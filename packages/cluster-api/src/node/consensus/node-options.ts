@@ -8,7 +8,7 @@ import type { ConsensusMetrics } from '../metrics/consensus-metrics.ts';
 
 /** The part of a `Store` that the consensus loop uses. The simulation implements it in memory. */
 export interface NodeStore extends Pick<Store, 'initialState' | 'write' | 'compact'> {
-  readonly log: LogReader & Pick<LogStore, 'sync' | 'syncNow'>;
+  readonly log: LogReader & Pick<LogStore, 'sync' | 'syncNow' | 'replace'>;
   readonly state: Pick<
     StateMachine,
     | 'applied'
@@ -20,9 +20,8 @@ export interface NodeStore extends Pick<Store, 'initialState' | 'write' | 'compa
     | 'findRepeat'
     | 'applyUpToLarge'
     | 'applyLarge'
-    | 'makeDurable'
   > &
-    Partial<Pick<StateMachine, 'writeLock' | 'rowsOf' | 'previewHere'>>;
+    Partial<Pick<StateMachine, 'writeLock'>>;
 }
 
 /** Writes and reads the notes that come with read indexes: see `Releases`. */

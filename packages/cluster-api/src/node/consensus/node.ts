@@ -112,6 +112,7 @@ export class Node {
       trace: options.metrics.writeTrace,
       resume: (finish) => this.#loop.enterAndRun(finish),
       fail: (error) => this.halt(error),
+      isSoleVoter: () => this.isSoleVoter,
     });
     this.#state = new StateTracker({
       initial: this.#raft.place(),
@@ -377,8 +378,7 @@ export class Node {
    * command is applied here. `decoded` must come from these bytes, and saves this node from decoding them again.
    */
   propose(command: Uint8Array, ticket?: Ticket, decoded?: Command): Promise<CallOutcome> {
-    const refusal = decoded && this.isSoleVoter ? this.#driver.rehearse(decoded) : null;
-    return refusal ? Promise.resolve(refusal) : this.#proposer.propose(command, ticket, decoded);
+    return this.#proposer.propose(command, ticket, decoded);
   }
 
   /** Sends the commit index to the other nodes now, because a client of one of them waits for it. */
