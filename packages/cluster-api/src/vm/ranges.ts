@@ -3,6 +3,6 @@ import type { ReadRanges } from '../node/calls/releases.ts';
 
 export const readRanges: ReadRanges = (view) => {
   const registry = view.registry();
-  if (registry.names('range', { limit: 1 }).length === 0) return null;
+  if (!registry.has('range')) return null;
   return (client) => findRange(registry, client) !== null;
 };

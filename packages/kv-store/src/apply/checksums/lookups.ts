@@ -1,7 +1,7 @@
 import type Database from 'better-sqlite3';
 import { columnsOf } from './checksum-columns.ts';
 import { damagedIndex, defineFunctions } from './row-checksums.ts';
-import { SECOND_INDEXES } from './second-indexes.ts';
+import { isIndexedTwice, SECOND_INDEXES } from './second-indexes.ts';
 
 /*
  * A checksum cannot protect a row that a lookup fails to find. But a binary search that one damaged entry misleads ends
@@ -41,10 +41,25 @@ export class Lookups {
     this.#hasRowIds = table !== 'mapping' && db.prepare(withoutRowIds).get(table) === undefined;
   }
 
-  /** Run the statement with `get`, which skips the edges if the row exists. */
+  /**
+   * Run the statement with `get`, which skips the verification if the row exists. A second index replaces the edges, so
+   * that a damaged neighbor does not fail the lookups of rows that have never existed.
+   */
   one<Row>(select: string): Database.Statement<Key, Row> {
-    const edges = `coalesce(${this.#edgeBefore(':key')}, ${this.#edgeAfter(':key', ':key')}, ${this.#hidden('BETWEEN :key AND :key')})`;
-    return this.#db.prepare(`${this.#rows(select, '= :key')} UNION ALL ${this.#noRows(select, edges)}`);
+    const edges = `coalesce(${this.#edgeBefore(':key')}, ${this.#edgeAfter(':key', ':key')})`;
+    const checks = `iif(${isIndexedTwice(this.#table)}, ${this.#hidden('BETWEEN :key AND :key')}, ${edges})`;
+    return this.#db.prepare(`${this.#rows(select, '= :key')} UNION ALL ${this.#noRows(select, checks)}`);
+  }
+
+  /** Returns 1 if the range has a row, and otherwise 0. It verifies only a miss, so a damaged row counts as a row. */
+  any(): Database.Statement<Omit<Range, 'limit'>, 0 | 1> {
+    const [, condition = 'false'] = SECOND_INDEXES[this.#table] ?? [];
+    const exists = (where: string) =>
+      `EXISTS (${this.#rows(`SELECT 1 FROM main.${this.#table} WHERE ${where}`, `>= :from AND ${this.#name} < :to`)})`;
+    const sql = `SELECT CASE WHEN ${exists('')} THEN 1
+      WHEN ${isIndexedTwice(this.#table)} THEN ${exists(`${condition} AND`)}
+      ELSE coalesce(${this.#edgeBefore(':from')}, ${this.#edgeAfter(':from', ':to')}, 0) END`;
+    return this.#db.prepare<Omit<Range, 'limit'>, 0 | 1>(sql).pluck();
   }
 
   /**

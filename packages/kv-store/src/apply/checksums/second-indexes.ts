@@ -1,4 +1,5 @@
 import type Database from 'better-sqlite3';
+import { SECOND_INDEXES_LEVEL } from '../../commands/feature-level.ts';
 
 /*
  * A flipped bit in a page's number of entries, or in its pointer to another page, hides intact entries of an index. A
@@ -14,6 +15,15 @@ export const SECOND_INDEXES: { readonly [table: string]: readonly [key: string, 
   registry: ['kind, name', `(${KINDS.map((kind) => `+kind = '${kind}'`).join(' OR ')})`],
   settings: ['name', "name <> ''"],
 };
+
+/** An expression that is true if the table's second index exists, and has the rows of the parameter `kind`. */
+export function isIndexedTwice(table: string): string {
+  if (SECOND_INDEXES[table] === undefined) return 'false';
+  const exists = `(SELECT feature_level FROM main.state) >= ${SECOND_INDEXES_LEVEL}`;
+  return table === 'registry'
+    ? `${SECOND_INDEXES.registry?.[1].replaceAll('+kind', '+:kind')} AND ${exists}`
+    : exists;
+}
 
 export function addSecondIndexes(db: Database.Database): void {
   for (const [table, [key, condition]] of Object.entries(SECOND_INDEXES))

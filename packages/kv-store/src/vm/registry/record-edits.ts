@@ -31,7 +31,6 @@ export class RecordEdits {
   readonly #byName = new Map<RowKind, Map<string, Edit>>();
   /** See `mayHave`. True never becomes false again, so a rollback cannot make an item wrong. */
   readonly #usedKinds = new Map<RowKind, boolean>();
-  readonly #any: Database.Statement<[kind: string]>;
   readonly #added: RowInserter<[kind: string, name: string, version: number, touched: number, value: string]>;
   readonly #remove: Database.Statement<[kind: string, name: string]>;
   readonly #touch: Database.Statement<[version: number, kind: string, name: string]>;
@@ -40,7 +39,6 @@ export class RecordEdits {
   constructor(db: Database.Database, onHostChanged: (name: string) => void) {
     this.stored = new RegistryView(db);
     this.#onHostChanged = onHostChanged;
-    this.#any = db.prepare('SELECT 1 FROM main.registry WHERE kind = +? LIMIT 1');
     this.#added = new RowInserter(db, 'registry', { replaces: true });
     this.#remove = db.prepare('DELETE FROM main.registry WHERE kind = ? AND name = ?');
     this.#touch = db.prepare('UPDATE main.registry SET touched = ? WHERE kind = ? AND name = ?');
@@ -51,10 +49,7 @@ export class RecordEdits {
    * result is verified once, like any other miss. It does not cover reports, which `ReportTable` writes.
    */
   mayHave(kind: RowKind): boolean {
-    return this.#usedKinds.getOrInsertComputed(
-      kind,
-      () => this.#any.get(kind) !== undefined || this.stored.names(kind, { limit: 1 }).length > 0,
-    );
+    return this.#usedKinds.getOrInsertComputed(kind, () => this.stored.has(kind));
   }
 
   /** Call it before each use if another connection writes the table. */

@@ -115,6 +115,11 @@ export class RegistryView {
     return this.#statements.names({ kind, from, to: `${prefix}\u{10ffff}`, limit }).map(([name]) => name);
   }
 
+  /** Whether a name of this kind starts with `prefix`. Unlike `names`, it does not fail for a damaged first row. */
+  has(kind: RowKind, prefix = ''): boolean {
+    return this.#statements.any.get({ kind, from: prefix, to: `${prefix}\u{10ffff}` }) === 1;
+  }
+
   /** Counts the names of a page without reading them. `last` is null if there are none. */
   span(kind: RowKind, { prefix = '', after, limit }: RecordPage): PageSpan {
     const from = after === undefined ? prefix : `${after}\0`;
@@ -165,7 +170,7 @@ export class RegistryView {
 
   /** Whether readers must keep tenants apart. It is false below `TENANT_RULE_LEVEL`. */
   hasTenants(): boolean {
-    return this.names('tenants', { limit: 1 }).length > 0;
+    return this.has('tenants');
   }
 
   /** The result is valid until the end of the transaction. */
@@ -328,6 +333,7 @@ function prepareStatements(db: Database.Database) {
   return {
     row: lookups.one<RecordRow>('SELECT value, version, touched FROM registry WHERE'),
     value: lookups.one<string>('SELECT value FROM registry WHERE').pluck(),
+    any: lookups.any(),
     names: lookups.range<[name: string]>('SELECT name FROM registry WHERE'),
     // Without the plus and the cast, SQLite inspects the values of these parameters, and so compiles the statement
     // again for each run.

@@ -133,7 +133,7 @@ export class TenantEdits {
   /** An exposure ends with the path that it belongs to, so that the next machine at an address does not inherit it. */
   #dropUnusedExposures(clients: readonly string[]): void {
     const { records, rows } = this.hosts;
-    if (records.stored.names('exposure', { limit: 1 }).length === 0) return;
+    if (!records.stored.has('exposure')) return;
     const now = new Readers(
       (kind, name) => records.get(kind, name),
       (client) => rows.grant(client),

@@ -130,8 +130,7 @@ export class RegistryUndo {
   /** A host that the undo changes, and that has an identity before or after the undo. */
   #findGuardedHost(version: Version, hosts: readonly KeptRecord[]): string | undefined {
     const restored = hosts.find(({ before }) => hostIn(before)?.identity !== undefined);
-    if (restored !== undefined || this.#stored.names('identity', { limit: 1 }).length === 0)
-      return restored?.name;
+    if (restored !== undefined || !this.#stored.has('identity')) return restored?.name;
     const owners = this.#statements.clients
       .all({ version })
       .flatMap((client) => this.#stored.binding(client)?.host ?? []);

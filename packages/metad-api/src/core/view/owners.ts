@@ -13,7 +13,7 @@ export interface Owner extends Pick<Binding, 'bindsTokens'> {
 const WITHOUT_HOST: Owner = { leaseId: '', bindsTokens: false, session: undefined };
 
 export function hasSessionModes(view: StateView): boolean {
-  return view.registry().names('session', { limit: 1 }).length > 0;
+  return view.registry().has('session');
 }
 
 /** Returns null if the address is free. `mayHaveMode` may be false if `hasSessionModes` is. */

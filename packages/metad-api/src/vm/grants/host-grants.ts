@@ -1,4 +1,5 @@
 import { PROFILE_KEY, PROFILES, profilePathOf } from '@metad/kv-store/internal/vm';
+import { unlessDamaged } from '../../core/unless-damaged.ts';
 import type { GrantSources } from '../../core/view/entitlements.ts';
 import type { DerivedKey } from '../../core/view/mapping.ts';
 import { BOOT_VIEWS, bootOf } from '../boot-files/boot-files.ts';
@@ -22,7 +23,7 @@ export const HOST_GRANTS: GrantSources = {
     return { ...(boot && { boot }), ...(derived && { derived }) };
   },
   derivedKeyOf: (view, client) => profileKeyOf(view.registry().profilesOf(client)),
-  hasDerivedKeys: (view) => view.registry().names('user', { limit: 1 }).length > 0,
+  hasDerivedKeys: (view) => unlessDamaged(() => view.registry().has('user')) ?? true,
   fenceOf,
   findRange(view, client) {
     const range = findRange(view.registry(), client);

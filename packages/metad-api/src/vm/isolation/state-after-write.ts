@@ -54,7 +54,7 @@ export class StateAfterWrite {
   rangeAround(view: StateView, name: string): { readonly name: string; readonly grant: Grant } | null {
     if (isMacClient(name)) return null;
     if (!this.#changesRanges) {
-      this.#hasRanges ??= view.registry().names('range', { limit: 1 }).length > 0;
+      this.#hasRanges ??= view.registry().has('range');
       const found = this.#hasRanges ? findRange(view.registry(), name) : null;
       return found && { name: found.name, grant: JSON.parse(found.grant) };
     }

@@ -4,7 +4,7 @@ import ipaddr from 'ipaddr.js';
 import { addressOf, inNetwork } from '../../core/http/client-name.ts';
 import type { StoredRange } from '../../core/view/entitlements.ts';
 
-interface RangeRows extends Pick<RegistryView, 'names'> {
+interface RangeRows extends Pick<RegistryView, 'has'> {
   row(kind: 'range', name: string): { readonly value: string } | undefined;
 }
 
@@ -14,8 +14,7 @@ interface RangeRows extends Pick<RegistryView, 'names'> {
  * current.
  */
 export function findRange(registry: RangeRows, client: string): StoredRange | null {
-  const someStartsWith = (prefix: string): boolean =>
-    registry.names('range', { prefix, limit: 1 }).length > 0;
+  const someStartsWith = (prefix: string): boolean => registry.has('range', prefix);
   if (isMacClient(client) || !someStartsWith('')) return null;
   const network = networkNameOf(client);
   for (const range of rangesAround(addressOf(client), someStartsWith)) {

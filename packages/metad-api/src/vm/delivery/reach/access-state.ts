@@ -219,9 +219,9 @@ export class AccessState {
     const registry = this.#view.registry();
     const found = findRange(
       {
-        // `findRange` uses the names only to skip prefix lengths that have no range. The stored names do not include the ranges
-        // that the preview adds. If there are such ranges, return a name for every query, so that it skips nothing.
-        names: (kind, page) => (this.#hasNewRanges ? [''] : registry.names(kind, page)),
+        // `findRange` skips the prefix lengths that have no range, but the stored ranges do not include those that the preview
+        // adds.
+        has: (kind, prefix) => this.#hasNewRanges || registry.has(kind, prefix),
         row: (_, name) => {
           const value = this.record('range', name);
           return value !== null && prefixLengthOf(addressOf(name)) <= maxLength ? { value } : undefined;

@@ -82,8 +82,7 @@ export class Candidates {
     visit: (client: string, isCandidate: boolean) => BooleanOrSteps,
   ): Steps<void> {
     const { view, meter } = this.#scan;
-    const profilesMatter =
-      this.#selection.mayBeIn(PROFILES) && view.registry().names('user', { limit: 1 }).length > 0;
+    const profilesMatter = this.#selection.mayBeIn(PROFILES) && view.registry().has('user');
     for (let last: string | undefined = after; last !== undefined;) {
       const page = view.grants().page(kind, { after: last, limit: PAGE_CLIENTS });
       for (const [client, listed] of page) {

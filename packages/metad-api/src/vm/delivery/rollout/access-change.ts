@@ -178,7 +178,7 @@ export class AccessChange {
       return value === null ? undefined : { value };
     };
     // `findRange` uses `names` only to skip prefix lengths that have no range. Any name makes it try them all.
-    const range = findRange({ names: () => [''], row }, client);
+    const range = findRange({ has: () => true, row }, client);
     return range === null
       ? NO_ENTITLEMENT
       : this.#compile(JSON.parse(range.grant), { range: range.name }, [range.name, tenants]);

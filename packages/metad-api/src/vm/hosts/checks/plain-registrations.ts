@@ -50,7 +50,7 @@ export class PlainRegistrations {
       maxEntries: 2,
       changedBy: [],
       isClearedBy: ({ type }) => type === 'network',
-      load: (view) => view.registry().names('range', { limit: 1 }).length > 0,
+      load: (view) => view.registry().has('range'),
     });
   }
 
