@@ -1,5 +1,5 @@
-import { execFileSync } from 'node:child_process';
-import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { execFileSync, spawnSync } from 'node:child_process';
+import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
@@ -16,6 +16,22 @@ test('package.json has no dependencies: they belong in pnpm-workspace.yaml', () 
 test.each(['metad', 'metadctl'])('package.json offers the command %s', (name) => {
   const help = execFileSync(join(ROOT, manifest.bin[name]), ['--help'], { encoding: 'utf8' });
   expect(help).toContain(`Usage: ${name} `);
+});
+
+test('the build announces itself on the terminal, and also runs without one', () => {
+  const dir = mkdtempSync(join(tmpdir(), 'metad-prepare-'));
+  onTestFinished(() => rmSync(dir, { recursive: true }));
+  const clone = join(dir, 'tmp/git-clone');
+  mkdirSync(clone, { recursive: true });
+  // This stand-in ends the script where the build would begin.
+  writeFileSync(join(dir, 'npm'), '#!/bin/sh\nexit 42\n', { mode: 0o755 });
+  const env = { PATH: `${dir}:${process.env.PATH}`, npm_package_name: 'metad', npm_package_resolved: clone };
+  const options = { cwd: clone, env, encoding: 'utf8' } as const;
+  const prepare = join(ROOT, 'release/git/prepare');
+
+  const onTerminal = spawnSync('script', ['-qec', `sh '${prepare}' > /dev/null 2>&1`, '/dev/null'], options);
+  expect(onTerminal).toMatchObject({ status: 42, stdout: expect.stringContaining('Building metad') });
+  expect(spawnSync('setsid', ['--wait', 'sh', prepare], options)).toMatchObject({ status: 42, stderr: '' });
 });
 
 test('the program can be packaged, with the console and a notice for each bundled library', () => {
