@@ -63,6 +63,9 @@ catalogs:
     lru-cache:
       specifier: 11.6.12
       version: 11.6.12
+    modern-tar:
+      specifier: 0.8.7
+      version: 0.8.7
     msgpackr:
       specifier: 2.1.6
       version: 2.1.6
@@ -97,7 +100,7 @@ catalogs:
       specifier: 4.7.4
       version: 4.7.4
 
-packageExtensionsChecksum: sha256-bhFGutngX6fp83/mCVF3mpEOkIiPcFkwb3YZgKhg5DM=
+packageExtensionsChecksum: sha256-PH4p+GoP8D+xJlx9Jr1cxtuddR8ReYOcmpgvVEU+ZxQ=
 
 importers:
 
@@ -160,6 +163,9 @@ importers:
       js-yaml:
         specifier: 'catalog:'
         version: 5.7.1
+      modern-tar:
+        specifier: 'catalog:'
+        version: 0.8.7
       playwright-core:
         specifier: 1.64.1
         version: 1.64.1
@@ -1152,6 +1158,10 @@ packages:
 
   minimist@1.2.8:
     resolution: {integrity: sha512-2yyAR8qBkN3YuheJanUpWC5U3bb5osDywNB8RzDVlDwDHbocAJveqqj1u8+SVD7jkWT4yvsHCpWqqWqAxb0zCA==}
+
+  modern-tar@0.8.7:
+    resolution: {integrity: sha512-q17gyzLiCw2wf/Rcl5c3EA5ynB2hOHb5+qMpbaILOQBaTiBx9bumfXC5sMk0wQrVoLtlBhW77dJTnLArlczsGg==}
+    engines: {node: '>=18.0.0'}
 
   mri@1.2.0:
     resolution: {integrity: sha512-tzzskb3bG8LvYGFF/mDTpq3jpI6Q9wc3LEmBaghu+DdCssd1FakN7Bc0hVNmEyGq1bq3RgfkCb3cmQLpNPOroA==}
@@ -2171,6 +2181,8 @@ snapshots:
   marked@9.1.6: {}
 
   minimist@1.2.8: {}
+
+  modern-tar@0.8.7: {}
 
   mri@1.2.0: {}
 

@@ -44,6 +44,7 @@ packageExtensions:
       diff: "catalog:"
       jose: "catalog:"
       js-yaml: "catalog:"
+      modern-tar: "catalog:"
       preact: "catalog:"
       reflect-metadata: "catalog:"
       uplot: "catalog:"
@@ -75,6 +76,7 @@ catalog:
   jose: 6.3.3
   js-yaml: 5.7.1
   lru-cache: 11.6.12
+  modern-tar: 0.8.7
   msgpackr: 2.1.6
   pino: 10.4.0
   pino-pretty: 13.2.0

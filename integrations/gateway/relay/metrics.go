@@ -37,7 +37,8 @@ func (m *metrics) countResponse(status int, reason string) {
 	}
 }
 
-// WriteMetrics writes Prometheus's text format.
+// WriteMetrics writes Prometheus's text format. With client_golang, a collector for the changing list of nodes would be no
+// shorter, and would link protobuf and several more modules into a program that runs as root on every hypervisor.
 func (r *Relay) WriteMetrics(w io.Writer) {
 	m := r.metrics
 	m.mutex.Lock()

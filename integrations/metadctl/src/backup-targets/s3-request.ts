@@ -242,7 +242,12 @@ export async function documentOf(response: AsyncIterable<Buffer>): Promise<strin
 
 const ENTITIES: Readonly<Record<string, string>> = { amp: '&', lt: '<', gt: '>', quot: '"', apos: "'" };
 
-/** The texts of all XML elements with this name and without children. */
+/**
+ * Returns the texts of all XML elements with this name and without children.
+ *
+ * An XML library would not shorten this, because its options and the check of its result take as many lines. A conforming
+ * parser would also reject a whole listing if an unrelated key has a control character, which XML 1.0 forbids.
+ */
 export function textsIn(document: string, element: string): string[] {
   return [...document.matchAll(new RegExp(`<${element}>([^<]*)</${element}>`, 'g'))].map(([, text = '']) =>
     text.replace(

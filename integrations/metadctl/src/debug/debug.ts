@@ -14,7 +14,6 @@ import { flagParser } from '../framework/flag-parser.ts';
 import { type ManageSession, manageCommand } from '../framework/manage-command.ts';
 import { hideProgress, showProgress } from '../framework/progress.ts';
 import { type Collected, collect, json } from './collect.ts';
-import { tar } from './tar.ts';
 
 /** The next step after a failed request, by HTTP status. */
 const ADVICE = new Map<number | null, string>([
@@ -65,8 +64,7 @@ async function writeBundle(
       ([part, text]) => [`${name}/${endpoints[index]?.folder}/${part}`, text] as const,
     ),
   );
-  const { gzipSync } = await import('node:zlib');
-  const archive = gzipSync(tar([[`${name}/manifest.json`, json(manifest)], ...entries], time));
+  const archive = await pack([[`${name}/manifest.json`, json(manifest)], ...entries], time);
   const reached = `${nodes.filter(hasFiles).length} of ${plural(nodes.length, 'endpoint')}`;
   if (file === '-') {
     const output = writerOf(await openOutput(file, session.signal));
@@ -85,6 +83,16 @@ async function writeBundle(
       value: () => file,
     },
   );
+}
+
+/** Returns a compressed tar archive of text files that only their owner can read. */
+async function pack(files: readonly (readonly [name: string, text: string])[], mtime: Date): Promise<Buffer> {
+  const [{ packTar }, { gzipSync }] = await Promise.all([import('modern-tar'), import('node:zlib')]);
+  const entries = files.map(([name, body]) => ({
+    header: { name, size: Buffer.byteLength(body), mode: 0o600, mtime },
+    body,
+  }));
+  return gzipSync(await packTar(entries));
 }
 
 /** Queries all endpoints in parallel, and prints a warning for each problem. Throws if no bundle should be written. */

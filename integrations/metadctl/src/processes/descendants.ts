@@ -3,6 +3,9 @@ import { constants } from 'node:os';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { unlessFailed } from '@metad/cluster-api/internal';
 
+// This file reads /proc itself. Libraries such as `pidtree` and `tree-kill` start `ps`, which would be one more descendant,
+// is missing from minimal containers, and is too slow for the repeated listings before a lease expires.
+
 /** How long to repeat SIGKILL. A process of another user, or one that waits for a disk, survives it. */
 const KILL_WAIT_MS = 1000;
 const KILL_PAUSE_MS = 5;

@@ -1,8 +1,8 @@
 import { EVENT_ID, type Event, parseEvents, YAMLException } from 'js-yaml';
 
 // Users' files are read with the library `js-yaml`, although a node uses the library `yaml`. For 40,000 keys, `js-yaml`
-// took under 0.1 s. `yaml` took 12 s, and 0.4 s without its check for repeated keys. metadctl uses `yaml` for its file
-// of contexts, because `yaml` keeps comments.
+// took under 0.1 s. `yaml` took 12 s, and 0.4 s without its check for repeated keys. metadctl uses `yaml` only to edit
+// small files in place (its contexts, a node's settings and a host's meta-data), because `yaml` keeps comments.
 //
 // `js-yaml` is stricter than other readers about control characters, tabs and closing brackets. This file makes it
 // accept them.

@@ -45,7 +45,12 @@ export function suggestionFor(word: string, known: readonly string[]): string | 
   return best;
 }
 
-/** Counts the letters to insert, delete, replace or swap with their neighbor (optimal string alignment distance). */
+/**
+ * Counts the letters to insert, delete, replace or swap with their neighbor (optimal string alignment distance).
+ *
+ * The usual libraries, such as `leven`, count a swap as two edits. A node would then take `METAD_FUOND` for an unrelated
+ * variable, and start without that setting.
+ */
 export function editDistance(a: string, b: string): number {
   let beforeLast: number[] = [];
   let last = Array.from({ length: b.length + 1 }, (_, column) => column);
