@@ -1,4 +1,4 @@
-import type { ServerResponse } from 'node:http';
+import { ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
 import {
   Budget,
@@ -16,8 +16,8 @@ const REFUSED_PART = 1 / 4;
 /** Maximum number of connections for refused clients. */
 const MAX_REFUSED = 512;
 /**
- * A new connection without a request for this long can be closed to admit another. Also the minimum time between two
- * sweeps for idle connections.
+ * A connection without a request for this long can be closed to admit another. A client probably still uses a connection
+ * that has been idle for less, and would get a reset. Also the minimum time between two sweeps for idle connections.
  */
 const MAX_UNUSED_MS = 1000;
 
@@ -58,6 +58,19 @@ class PipelinedRequests {
 
   forget(socket: Socket): void {
     this.#counts.delete(socket);
+  }
+}
+
+/** When a connection was opened, or its last response ended (`performance.now`). */
+const IDLE_SINCE = Symbol('end of the last response');
+
+type TimedSocket = Socket & { [IDLE_SINCE]?: number };
+
+/** The responses of all ports. Overriding a method costs less than a listener on each response. */
+export class TimedResponse extends ServerResponse {
+  override detachSocket(socket: TimedSocket): void {
+    socket[IDLE_SINCE] = performance.now();
+    super.detachSocket(socket);
   }
 }
 
@@ -107,10 +120,11 @@ export class Connections {
   }
 
   /** Like `add`, but charges the given account, not that of the address. Given a problem, refuses the connection. */
-  addAs(socket: Socket, account: BudgetAccount | Problem): void {
+  addAs(socket: TimedSocket, account: BudgetAccount | Problem): void {
     // The first call of setTimeout adds two fields to a socket. When sockets get them at different moments, V8 has to handle
     // objects of many shapes, and Node.js needs 3 µs more for each request.
     socket.setTimeout(0);
+    socket[IDLE_SINCE] = performance.now();
     if ('reason' in account) this.refuse(socket, account);
     else this.#count(socket, this.#take(account));
     socket.on('close', () => this.release(socket));
@@ -138,7 +152,7 @@ export class Connections {
   }
 
   /** Transfers the accounting of a connection from its plain socket to its TLS socket. */
-  replace(socket: Socket, secure: Socket): void {
+  replace(socket: Socket, secure: TimedSocket): void {
     const counted = this.#counted.get(socket);
     const problem = this.#refused.get(socket);
     if (counted !== undefined) this.#counted.set(secure, counted);
@@ -146,6 +160,7 @@ export class Connections {
     this.#counted.delete(socket);
     this.#refused.delete(socket);
     secure.setTimeout(0);
+    secure[IDLE_SINCE] = performance.now();
     secure.on('close', () => this.release(secure));
   }
 
@@ -200,11 +215,8 @@ export class Connections {
     const now = performance.now();
     if (now - this.#lastSweep < MAX_UNUSED_MS) return false;
     this.#lastSweep = now;
-    const isIdle = (socket: Socket, openedAt: number): boolean => {
-      if (openedAt === LINKED) return false;
-      const response = openResponseOf(socket);
-      return response === null || (response === undefined && now - openedAt >= MAX_UNUSED_MS);
-    };
+    const isIdle = (socket: TimedSocket, openedAt: number): boolean =>
+      !openResponseOf(socket) && now - Math.max(openedAt, socket[IDLE_SINCE] ?? 0) >= MAX_UNUSED_MS;
     const closed = this.#counted
       .entries()
       .filter(

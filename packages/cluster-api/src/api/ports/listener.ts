@@ -1,11 +1,17 @@
-import { createServer, type IncomingMessage, type RequestListener, type Server } from 'node:http';
+import {
+  createServer,
+  type IncomingMessage,
+  type RequestListener,
+  type Server,
+  type ServerResponse,
+} from 'node:http';
 import type { Socket } from 'node:net';
 import { continueOnRead, scheduler } from '@metad/metad-api/internal';
 import type { NodeLimits } from '../../config/node-config.ts';
 import type { CreateSecondTlsServer } from '../../tls/handshakes.ts';
 import { SecureConnections, type ServerTls, TLS_REQUIRED } from '../../tls/server.ts';
 import type { ListenAddress } from '../../user-input/address.ts';
-import type { Connections } from './connections.ts';
+import { type Connections, TimedResponse } from './connections.ts';
 import { maybeRefuseHostless, type OnMalformed, refuseMalformed, tellProblem } from './refusals.ts';
 import { runInScope } from './request-scope.ts';
 import { type ListenSetting, ServerPort } from './server-port.ts';
@@ -95,6 +101,7 @@ function createPortServer(
     // This skips the stream events for an empty body. Most requests have no body.
     optimizeEmptyRequests: true,
     shouldUpgradeCallback,
+    ServerResponse: TimedResponse as typeof ServerResponse,
   });
   // A client that closes its half of the connection after a request still gets the response. By default Node.js drops
   // it.

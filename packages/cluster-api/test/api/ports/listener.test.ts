@@ -2,7 +2,7 @@ import { once } from 'node:events';
 import { Agent, get, type Server, type ServerResponse } from 'node:http';
 import { connect, type Socket } from 'node:net';
 import { promisify } from 'node:util';
-import { afterEach, describe, expect, test, vi } from 'vitest';
+import { afterEach, describe, expect, onTestFinished, test, vi } from 'vitest';
 import { waitFor } from '../../../../../test/harness/wait-for.ts';
 import { LINUX_ONLY } from '../../../../../test/runner/skips.ts';
 import { Connections } from '../../../src/api/ports/connections.ts';
@@ -277,6 +277,23 @@ describe('a client with too many connections', () => {
     const { port, leave } = await crowded('GET /half');
     await vi.waitFor(async () => expect(await exchange(port, get('/'))).toMatch(/served$/), 10_000);
     leave();
+  });
+
+  test('keeps the connections that it has just used, and loses them once they are idle', async () => {
+    const now = vi.spyOn(performance, 'now').mockReturnValue(1e6);
+    onTestFinished(() => now.mockRestore());
+    const { port } = await start((_, response) => response.end('served'));
+    const pool = Array.from({ length: SHARE }, () => connect(port, '127.0.0.1'));
+    const useAll = () => Promise.all(pool.map((socket) => socket.write(get('/')) && once(socket, 'data')));
+    await useAll();
+    now.mockReturnValue(1e6 + 5000);
+    await useAll();
+    expect(await exchange(port, get('/'))).toContain(' 429 ');
+    await useAll();
+    now.mockReturnValue(1e6 + 6000);
+    const closed = pool.map((socket) => once(socket, 'close'));
+    expect(await exchange(port, get('/'))).toMatch(/served$/);
+    await Promise.all(closed);
   });
 
   test('can still open a link as another node', async () => {
