@@ -8,6 +8,8 @@ test('a new node grants a lease as soon as it is ready, and refuses a misspelled
   const { ports } = await cluster.add(1);
   await cluster.start(1);
   expect((await cluster.manage(1, 'POST', '/v1/leases/l', { ttl: 60, wait: 1 })).status).toBe(200);
-  const request = { method: 'PUT', path: '/v1/data/a', body: '1', headers: { 'X-Metad-Lease-Id': '1/l' } };
-  expect((await send({ ...request, port: ports.manage })).status).toBe(400);
+  for (const name of ['X-Metad-Lease-Id', 'X_Metad_If_Lease']) {
+    const request = { method: 'PUT', path: '/v1/data/a', body: '1', headers: { [name]: '1/l' } };
+    expect((await send({ ...request, port: ports.manage })).status, name).toBe(400);
+  }
 });

@@ -79,3 +79,6 @@ export const WARNING_DETAILS_HEADER = 'X-Metad-Warning-Details';
 
 /** For a secret, and for a response that can change without a new version. */
 export const NO_STORE = { 'Cache-Control': 'no-store' };
+
+/** Matches the lower-case names of this API's headers, and those names with underscores, as in environment variables. */
+export const METAD_HEADER = /^x[-_]metad[-_]/;

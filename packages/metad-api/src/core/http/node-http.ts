@@ -6,7 +6,7 @@ import { type Answer, type Body, CONNECTION_RESET, wireFormOf } from './answer.t
 import type { ApiRequest, BodySource, BudgetAccountOf, EventSink, ResponseWriter } from './api-request.ts';
 import type { BudgetAccount } from './budget.ts';
 import { gatewayKeyOf } from './connection-key.ts';
-import { REQUEST_ID_HEADER } from './headers.ts';
+import { METAD_HEADER, REQUEST_ID_HEADER } from './headers.ts';
 import { dropRest, headerOf, lingerOnClose, nodeBody, onSocketClose } from './node-request.ts';
 
 /**
@@ -71,8 +71,8 @@ export class NodeExchange implements ApiRequest, ResponseWriter {
     for (let i = 0; i < rawHeaders.length; i += 2) {
       const field = rawHeaders[i];
       // Most names fail the first test, which avoids `toLowerCase`.
-      const name = field?.[1] === '-' ? field.toLowerCase() : '';
-      if (name.startsWith('x-metad-') && !known.has(name)) return name;
+      const name = field?.[1] === '-' || field?.[1] === '_' ? field.toLowerCase() : '';
+      if (METAD_HEADER.test(name) && !known.has(name)) return name;
     }
     return undefined;
   }

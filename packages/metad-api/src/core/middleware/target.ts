@@ -25,6 +25,10 @@ export function checkTarget(c: PortContext, target: Checked<Target>, endpoints: 
   // Hono would read a second "?" as a part of the first parameter's name, and a DELETE would miss its `subs`.
   if (query !== null && /^[^?]*\?\?/.test(c.req.url))
     return badRequest('the query begins with a second "?"; remove the extra "?" from the URL');
+  if (endpoint.miss !== undefined && endpoints.takesNameBelow(http.method, path)) {
+    const emptyName = findNameProblem(http.target, path, false);
+    if (emptyName !== null) return emptyName;
+  }
   // Added middleware may serve a path that no route has. Such middleware declares no scope, so only an admin's request
   // reaches it.
   if (endpoint.miss !== undefined) return allows(identity, 'admin') ? null : endpoint.miss;

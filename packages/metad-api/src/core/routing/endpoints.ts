@@ -69,6 +69,11 @@ export class Endpoints {
       .find((basePath) => isAtOrBelow(path, basePath));
   }
 
+  /** Whether a write with this method has a route for the names below this base path. */
+  takesNameBelow(method: string, path: string): boolean {
+    return method !== 'GET' && method !== 'HEAD' && this.#match(method, `${path}/name`)?.basePath === path;
+  }
+
   hasParameter(name: string): boolean {
     this.#parameters ??= new Set(declarationsOf(this.#app).flatMap(({ request }) => namesIn(request?.query)));
     return this.#parameters.has(name);

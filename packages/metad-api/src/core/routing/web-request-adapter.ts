@@ -5,6 +5,7 @@ import {
   type BodySource,
   type BudgetAccountOf,
 } from '../http/api-request.ts';
+import { METAD_HEADER } from '../http/headers.ts';
 import { sentMarkOf } from '../http/node-http.ts';
 
 /**
@@ -41,7 +42,7 @@ export function apiRequestOf(
     },
     header: (name) => headers.get(name) ?? undefined,
     metadHeaderBeyond: (known) =>
-      request.headers.keys().find((name) => name.startsWith('x-metad-') && !known.has(name)),
+      request.headers.keys().find((name) => METAD_HEADER.test(name) && !known.has(name)),
     // "Gone" means that the client has disconnected, which a Web Request reports by aborting its signal.
     onGone(listener) {
       if (signal.aborted) listener();

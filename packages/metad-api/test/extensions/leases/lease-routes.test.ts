@@ -291,7 +291,14 @@ test('bad input is refused before it is proposed', async () => {
   for (const name of ['a%20b', 'x'.repeat(256)])
     expect(await port.refusal(`POST /v1/leases/${name}`, { ttl: 1 })).toContain('the name of a lease');
   await port.refusal('PUT /v1/leases/l');
-  for (const header of ['X-Metad-Lease-Id', 'x-metad-fence'])
+  for (const request of [
+    'POST /v1/leases/',
+    'PUT /v1/leases/?token=1',
+    'DELETE /v1/leases/?token=1',
+    'DELETE /v1/hosts/',
+  ])
+    expect(await port.refusal(request), request).toContain('as if a variable were empty');
+  for (const header of ['X-Metad-Lease-Id', 'x-metad-fence', 'X_Metad_If_Lease', 'X-Metad_If_Lease'])
     expect(await port.refusal('PUT /v1/data/a', '1', { [header]: id })).toContain('X-Metad-If-Lease');
   await port.must('PUT /v1/data/a', '1', { 'x-metad-version': '1', 'x-other': '1' });
   await port.must('GET /v1/data/a', undefined, { 'x-metad-lease-id': id });
