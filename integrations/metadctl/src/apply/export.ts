@@ -1,4 +1,4 @@
-import { existsSync, lstatSync, mkdirSync, rmdirSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, lstatSync, mkdirSync, realpathSync, rmdirSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { readUserText, reasonOf } from '@metad/cluster-api/internal';
 import {
@@ -33,6 +33,11 @@ export interface ExportFlags {
 /** Writes the cluster's content as files that `apply` reads. */
 export async function exportTo(folder: string, flags: ExportFlags, session: ManageSession): Promise<void> {
   createDirectory(folder, 'the folder');
+  // The root often has a folder `data`, which an export would treat as its own.
+  if (realpathSync(folder) === '/')
+    throw conflict(
+      `${folder} is the root of the file system; if a variable was empty, set it, and otherwise export to a folder of its own`,
+    );
   const old = listFolder(folder).files.map((names) => names.join('/'));
   const foreign = old.find((name) => !isExported(name));
   if (foreign !== undefined)
