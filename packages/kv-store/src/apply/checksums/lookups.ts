@@ -51,7 +51,7 @@ export class Lookups {
     return this.#db.prepare(`${this.#rows(select, '= :key')} UNION ALL ${this.#noRows(select, checks)}`);
   }
 
-  /** Returns 1 if the range has a row, and otherwise 0. It verifies only a miss, so a damaged row counts as a row. */
+  /** Returns 1 if a range of `registry` has a row, and otherwise 0. It verifies only a miss, so a damaged row counts as a row. */
   any(): Database.Statement<Omit<Range, 'limit'>, 0 | 1> {
     const [, condition = 'false'] = SECOND_INDEXES[this.#table] ?? [];
     const exists = (where: string) =>

@@ -13,16 +13,16 @@ const KINDS = 'address file host network profile range session tenant tenants un
 export const SECOND_INDEXES: { readonly [table: string]: readonly [key: string, condition: string] } = {
   // For `IN`, SQLite would build a temporary table in each statement. The plus keeps it from rewriting this as `IN`.
   registry: ['kind, name', `(${KINDS.map((kind) => `+kind = '${kind}'`).join(' OR ')})`],
-  settings: ['name', "name <> ''"],
+  // Leases change too often, and are not read through `Lookups`.
+  settings: ['name', "(+name < 'lease/' OR +name >= 'lease0')"],
 };
 
-/** An expression that is true if the table's second index exists, and has the rows of the parameter `kind`. */
+/** An expression that is true if the table's second index exists, and covers the parameter `kind`, or else `key`. */
 export function isIndexedTwice(table: string): string {
-  if (SECOND_INDEXES[table] === undefined) return 'false';
-  const exists = `(SELECT feature_level FROM main.state) >= ${SECOND_INDEXES_LEVEL}`;
-  return table === 'registry'
-    ? `${SECOND_INDEXES.registry?.[1].replaceAll('+kind', '+:kind')} AND ${exists}`
-    : exists;
+  const [, condition] = SECOND_INDEXES[table] ?? [];
+  if (condition === undefined) return 'false';
+  const isCovered = condition.replaceAll('+kind', '+:kind').replaceAll('+name', '+:key');
+  return `${isCovered} AND (SELECT feature_level FROM main.state) >= ${SECOND_INDEXES_LEVEL}`;
 }
 
 export function addSecondIndexes(db: Database.Database): void {
