@@ -8,7 +8,7 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { parseArgs } from 'node:util';
 import { SERVER_NAMES } from './app-cluster/servers.ts';
-import { killAll, makeDataDir } from './processes.mjs';
+import { killAll, makeDataDir, reportLogs } from './processes.mjs';
 import { describeMachine, loadAverage } from './report.mjs';
 import { measureAgent } from './suites/agent.ts';
 import { measureAgentFleet } from './suites/agent-fleet.ts';
@@ -276,6 +276,9 @@ async function run({ names, only, members, servers, seconds, passes, scale }) {
       const took = ((performance.now() - started) / 1000).toFixed(0);
       console.log(`${name}: ${took} s; load average ${loadAverage()}\n`);
     }
+  } catch (error) {
+    await reportLogs();
+    throw error;
   } finally {
     await killAll();
     remove();

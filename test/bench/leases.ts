@@ -1,4 +1,4 @@
-// Compares leases with etcd's JSON gateway, on three nodes each: node test/bench/leases.ts [LEASES]
+// Compares leases with the previous release and with etcd's JSON gateway, on three nodes each: node test/bench/leases.ts [LEASES]
 // It measures the CPU time of a renewal, summed over all nodes, and the time from a release until a waiting client holds the lock.
 
 import { randomUUID } from 'node:crypto';
@@ -10,6 +10,7 @@ import { text } from 'node:stream/consumers';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { untilHighestLevel } from '../faults/feature-level.ts';
 import { Cluster } from '../harness/cluster.ts';
+import { buildPreviousRelease, PREVIOUS_RELEASE } from '../harness/previous-release.ts';
 import { median } from './cells.mjs';
 import { CpuClock } from './cpu-clock.ts';
 import { etcdVersion, startEtcd } from './etcd.mjs';
@@ -27,8 +28,8 @@ const WARM_UP_LOCKS = 500;
 const TAKEOVERS = 41;
 /** How long the next client has waited at the release. etcd needs up to 100 ms to start a watch. */
 const WAITS_MS = [20, 150];
-/** The two servers take turns, so each of 10,000 leases is renewed every 10 s at the steady rate. */
-const TTL = (40 * Math.max(LEASES, 10_000)) / 10_000;
+/** The three servers take turns, so each of 10,000 leases is renewed every 15 s at the steady rate. */
+const TTL = (60 * Math.max(LEASES, 10_000)) / 10_000;
 
 type Action = () => Promise<unknown>;
 
@@ -41,7 +42,8 @@ interface Subject {
   readonly lock: () => Promise<Action>;
 }
 
-const agent = new Agent({ keepAlive: true });
+/** After a stall, the steady load would otherwise open more connections than the manage port allows one address. */
+const agent = new Agent({ keepAlive: true, maxSockets: 512, maxFreeSockets: 512 });
 
 function call<T>(port: number, method: string, path: string, body?: unknown): Promise<T> {
   return new Promise((resolve, reject) => {
@@ -130,7 +132,7 @@ async function measureTakeovers(subjects: readonly Subject[]): Promise<void> {
     );
 }
 
-async function metadIn(cluster: Cluster): Promise<Subject> {
+async function metadIn(cluster: Cluster, name: string): Promise<Subject> {
   await cluster.form(3);
   await untilHighestLevel(cluster);
   const port = cluster.node(await cluster.leader()).ports.manage;
@@ -139,7 +141,7 @@ async function metadIn(cluster: Cluster): Promise<Subject> {
     return () => call(port, method, `${path}?token=${token}`);
   };
   return {
-    name: 'metad',
+    name,
     pids: cluster.ids.map((id) => cluster.process(id).pid),
     // Real holders do not renew in the order of the leases' names.
     grant: () => acquire(`/v1/leases/l/${randomUUID()}`, 'PUT'),
@@ -167,15 +169,21 @@ function etcdIn({ leader, children }: Awaited<ReturnType<typeof startEtcd>>): Su
   };
 }
 
-const cluster = new Cluster();
+const [cluster, previous] = [new Cluster(), new Cluster()];
+for (const id of [1, 2, 3]) previous.install(id, buildPreviousRelease().metad);
 const folder = mkdtempSync(join(tmpdir(), 'metad-bench-'));
 const etcd = etcdVersion() === null ? null : await startEtcd(folder);
 try {
-  const subjects = [await metadIn(cluster), ...(etcd === null ? [] : [etcdIn(etcd)])];
+  const subjects = [
+    await metadIn(cluster, 'metad'),
+    await metadIn(previous, PREVIOUS_RELEASE.version),
+    ...(etcd === null ? [] : [etcdIn(etcd)]),
+  ];
   await measureTakeovers(subjects);
   await measureRenewals(subjects);
 } finally {
   await cluster.close();
+  await previous.close();
   await etcd?.stop();
   rmSync(folder, { recursive: true });
   agent.destroy();

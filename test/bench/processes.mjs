@@ -10,6 +10,8 @@ const MAX_LOG_CHARS = 20_000;
 const CLOCK_TICKS_PER_SECOND = 100;
 
 const running = new Set();
+/** The processes that have exited with an error, or by a signal that this process did not send. */
+const failed = [];
 process.once('exit', () => {
   for (const child of running) child.kill('SIGKILL');
 });
@@ -19,6 +21,17 @@ process.once('SIGTERM', () => process.exit(1));
 /** Kills all remaining processes, so that they stop writing files. */
 export async function killAll() {
   await Promise.all([...running].map((child) => end(child, 'SIGKILL')));
+}
+
+/** Kills all remaining processes, and prints what they have logged. A client's error seldom says why a server failed. */
+export async function reportLogs() {
+  const children = [...running, ...failed];
+  await killAll();
+  for (const child of new Set(children)) {
+    const { pid, exitCode, signalCode, log } = child;
+    if (log || failed.includes(child))
+      console.error(`---- process ${pid} (${exitCode ?? signalCode}) ----\n${log ?? ''}`);
+  }
 }
 
 export async function end(child, signal) {
@@ -139,7 +152,10 @@ export function residentBytes({ pid }) {
 
 function watch(child) {
   running.add(child);
-  child.once('close', () => running.delete(child));
+  child.once('close', (code) => {
+    running.delete(child);
+    if (code !== 0 && !child.killed) failed.push(child);
+  });
   return child;
 }
 

@@ -8,7 +8,7 @@ export const PROXY = '127.0.0.1';
 export class Connection {
   readonly #socket: Socket;
   #pending: Buffer | null = null;
-  #onResponse = (_response: Buffer): void => undefined;
+  #response: PromiseWithResolvers<Buffer> | null = null;
 
   constructor(port: number, localAddress = PROXY) {
     // A bound socket could not reuse the ports of closed connections.
@@ -18,15 +18,16 @@ export class Connection {
       const received = this.#pending === null ? chunk : Buffer.concat([this.#pending, chunk]);
       const isComplete = responseLength(received) > 0;
       this.#pending = isComplete ? null : received;
-      if (isComplete) this.#onResponse(received);
+      if (isComplete) this.#response?.resolve(received);
     });
+    this.#socket.on('error', (error) => this.#response?.reject(error));
   }
 
   ask(request: string): Promise<Buffer> {
+    if (this.#socket.errored) return Promise.reject(this.#socket.errored);
     this.#socket.write(request);
-    return new Promise((resolve) => {
-      this.#onResponse = resolve;
-    });
+    this.#response = Promise.withResolvers();
+    return this.#response.promise;
   }
 
   close(): void {

@@ -73,6 +73,19 @@ const CASES: Readonly<Record<string, Case>> = {
   '10 kB values': { requests: 9000, connections: 16, write: (n) => ['PUT', keyOf(n % 500), `${n} ${LARGE}`] },
   'deletions of keys': { requests: 24_000, connections: 64, ...deletionOf(newKey) },
   'deletions of hosts': { requests: 6000, connections: 64, ...deletionOf(newHost) },
+  // A lease's token is the version of its acquisition, and each site starts at version 1.
+  'lease renewals': {
+    requests: 30_000,
+    connections: 128,
+    prepare: (n) => (n === 0 ? ['POST', '/v1/leases/bench', { ttl: 600 }] : ['GET', '/health']),
+    write: () => ['PUT', '/v1/leases/bench?token=2'],
+  },
+  'lease acquisitions and releases': {
+    requests: 6000,
+    connections: 1,
+    write: (n) =>
+      n % 2 === 0 ? ['POST', '/v1/leases/bench', { ttl: 60 }] : ['DELETE', `/v1/leases/bench?token=${n + 1}`],
+  },
   'through a follower, 64 connections': { requests: 45_000, connections: 64, write: newKey, to: 'follower' },
   'through a follower, one connection': { requests: 9000, connections: 1, write: newKey, to: 'follower' },
 };
