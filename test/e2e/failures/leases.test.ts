@@ -29,7 +29,33 @@ test('a lease that is not renewed passes on after its duration, never before', a
   console.info(`takeover: ${Math.round(performance.now() - grantedAt - 1000)} ms after the duration`);
   expect(performance.now() - sentAt).toBeGreaterThan(1000);
   expect(next.token).toBeGreaterThan(token);
+  const { text } = await send({ port: cluster.node(second).ports.manage, path: '/metrics' });
+  expect(text).toContain('\nmetad_leases_expired_total 1\n');
   await next.release();
+});
+
+test('six workers on three nodes take turns in the order of their arrival, and the metrics count them', async () => {
+  const acquire = (worker: number) =>
+    cluster.client([1 + (worker % 3)]).leases.acquire('/turns', { ttlMs: 600_000, holder: `${worker}` });
+  const { leases, data } = cluster.client();
+  const queue: ReturnType<typeof acquire>[] = [];
+  const enqueue = async (worker: number) => {
+    queue.push(acquire(worker));
+    await waitUntil(async () => (await leases.get('/turns'))?.waiters?.length === queue.length, 'the waiter');
+  };
+  let lease = await acquire(0);
+  for (const worker of [1, 2, 3, 4, 5]) await enqueue(worker);
+  await data.replace('/turns', 'held', { lease });
+  await cluster.converged();
+  const { text } = await send({ port: cluster.node(1).ports.manage, path: '/metrics' });
+  for (const line of ['leases 1', 'lease_waiters 5', 'lease_values 1'])
+    expect(text).toContain(`\nmetad_${line}\n`);
+  for (let turn = 0; turn < 18; turn += 1) {
+    expect((await leases.get('/turns'))?.holder).toBe(`${turn % 6}`);
+    await lease.release();
+    lease = (await queue.shift()) ?? lease;
+    if (turn < 12) await enqueue(turn % 6);
+  }
 });
 
 test('metadctl makes the value of a lease permanent if it is told to write that value, and otherwise never', async () => {

@@ -69,6 +69,7 @@ export const CHAPTERS: readonly Chapter[] = [
       'metadctl host list --profile base',
       'metadctl host show web-1',
       'metadctl exposure add web-1 /profiles/base bank --dry-run',
+      "metadctl exposure add web-1 /profiles/base '*' --dry-run",
       'metadctl exposure list',
       'metadctl exposure confirm web-1',
       'metadctl exposure remove web-1 /nodes',

@@ -63,6 +63,13 @@ test('an option that is not a lease is refused, instead of sending the write wit
   expect(node.replica.writes).toEqual([]);
 });
 
+test("the deadline leaves a twelfth of the duration for a leader's slewed clock", async () => {
+  const { manage } = await start();
+  const lease = await manage.leases.acquire('/l', { ttlMs: 1_200_000 });
+  expect(lease.deadline).toBeLessThanOrEqual(performance.now() + 1_100_000);
+  await lease.release();
+});
+
 test('the client renews a lease, and signals a loss that the cluster reports', async () => {
   const { manage, expire } = await start();
   const lease = await manage.leases.acquire('/l', { ttlMs: 1000 });
