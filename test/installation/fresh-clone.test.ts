@@ -82,13 +82,13 @@ describe('npm start explains', NEEDS_GIT, () => {
   test('that Node.js is too old', async () => {
     for (const name of ['.pnpm', '.bin']) mkdirSync(join(folder, 'node_modules', name), { recursive: true });
     writeFileSync(join(folder, 'node_modules/.pnpm/lock.yaml'), read('pnpm-lock.yaml'));
-    const oldVersion = 'data:text/javascript,Object.defineProperty(process.versions,"node",{value:"26.0.0"})';
+    const oldVersion = 'data:text/javascript,Object.defineProperty(process.versions,"node",{value:"26.8.2"})';
     const oldNode = `#!/bin/sh\nexec '${process.execPath}' --import '${oldVersion}' "$@"\n`;
     writeFileSync(join(folder, 'node_modules/.bin/node'), oldNode, { mode: 0o755 });
     await expect(
       runIn(folder, 'sh release/install-dependencies', {
         PATH: `${folder}/node_modules/.bin:${process.env.PATH}`,
       }),
-    ).rejects.toThrow('metad needs Node.js 26.1 or later');
+    ).rejects.toThrow('metad needs Node.js 26.9 or later');
   });
 });

@@ -4,7 +4,7 @@ import { fileURLToPath } from 'node:url';
 // Older versions of Node.js must be able to run this file, to print which version is needed. So it uses plain syntax, and
 // imports the program after the check. On Node.js 20, the SQLite addon would end the process without a message.
 
-const MINIMUM = [26, 1];
+const MINIMUM = [26, 9];
 const EARLY_SIGNAL_MS = 100;
 
 /** Runs the bundled program `name`, `metad` or `metadctl`, in this process. */

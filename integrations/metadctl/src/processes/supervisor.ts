@@ -53,7 +53,7 @@ export class Supervisor implements Disposable {
   constructor(options: SupervisorOptions) {
     if (!isBuiltin('node:ffi') || !existsSync(`/proc/self/task/${process.pid}/children`))
       throw new CommandError(
-        'running a command needs Linux with /proc, and a Node.js in which node:ffi is enabled, such as 26.15',
+        'running a command needs Linux with /proc, and a Node.js in which node:ffi is enabled, as in the official builds',
       );
     this.#options = options;
     // The terminal may hang up. Opening the stream now also keeps Node.js from making it non-blocking under the command.
