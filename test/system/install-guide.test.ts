@@ -35,8 +35,8 @@ function countOf(commands: string): number {
 }
 
 /** Expects the lines that a section shows as output. */
-function expectShown(output: string, heading: string): void {
-  const section = readFileSync(join(ROOT, PAGE), 'utf8').split(`\n${heading}\n`)[1] ?? '';
+function expectShown(output: string, heading: string, page = PAGE): void {
+  const section = readFileSync(join(ROOT, page), 'utf8').split(`\n${heading}\n`)[1] ?? '';
   const linesOf = (text: string): string[] => text.replace(/[\da-f-]{36}/g, 'ID').match(/.+/g) ?? [];
   const shown = linesOf(/^```text\n(.*?)^```/ms.exec(section)?.[1] ?? '').filter((line) => line !== '…');
   expect(shown).not.toEqual([]);
@@ -66,7 +66,7 @@ async function startServers(addresses: readonly string[]): Promise<Machines> {
 test('a booted VM takes at most nine commands with three voters, and five on one machine', () => {
   const counts = {
     three: countOf(script(PAGE, '## Three voters') + script(BOOT, '## Install the gateway') + VM),
-    one: countOf(script(PAGE, '## One machine') + VM),
+    one: countOf(script(BOOT, '## One machine') + VM),
   };
   console.log(counts);
   expect(counts.three).toBeLessThanOrEqual(9);
@@ -151,7 +151,7 @@ describe('with a hypervisor', { timeout: 3 * BOOT_LIMIT_MS }, () => {
 
   test('one machine boots a VM, and grows into three voters', async () => {
     const { lan } = await startLan();
-    expectShown(await lan.onMachine(HYPERVISOR, script(PAGE, '## One machine')), '## One machine');
+    expectShown(await lan.onMachine(HYPERVISOR, script(BOOT, '## One machine')), '## One machine', BOOT);
     await lan.onMachine(HYPERVISOR, emulated(VM));
     await expectBootedVm(lan);
     await lan.onMachine(HYPERVISOR, 'metadctl setup --bridge br0');

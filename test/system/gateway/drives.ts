@@ -106,7 +106,7 @@ export function testDrives(suite: string): void {
     await lan.operate(`scp *.deb root@${HYPERVISOR}:`);
     // These folders make the machine look like Proxmox.
     await lan.onHypervisor(`mkdir -p /etc/pve/nodes/pve /var/lib/vz
-      ${commandsIn('docs/guide/install.md', '## One machine').join('')}${PROFILES}`);
+      ${commandsIn('docs/guide/boot-a-vm.md', '## One machine').join('')}${PROFILES}`);
   });
 
   beforeEach(() =>

@@ -51,7 +51,7 @@ beforeEach(() =>
 );
 
 test('the first VM, a clone and a VM with a tag boot, with no command of metad for any of them', async () => {
-  await run(section('## One machine', 'docs/guide/install.md'));
+  await run(section('## One machine'));
   await run(section('## Turn on enrollment') + section('## Start a VM'));
   await run(section('## Start more VMs') + section('## Choose a profile by a tag'));
   await run(section('## Start a VM').replace('app-1', 'app-3').replace('--import', '--import --noreboot'));
