@@ -2,8 +2,9 @@
 // readers use these functions, so their results must not change. This module must also run in a browser.
 
 import { networkNameOf } from '../../commands/client.ts';
-import { ALLOW, FORBID, type Grant, mappedPaths } from '../../commands/grant.ts';
-import { segmentsOf } from '../../commands/path.ts';
+import { FORBID, type Grant, mappedPaths } from '../../commands/grant.ts';
+import { isAtOrBelow, segmentsOf } from '../../commands/path.ts';
+import type { AccessRule } from '../../commands/state-content.ts';
 import { PROFILES, profileNameOf, profilePathOf } from './profile.ts';
 import { dataPathOf, type HostRecord } from './registry.ts';
 
@@ -53,12 +54,14 @@ export function includesTenant(exposed: readonly string[] | undefined, tenant: s
 /** The tenants of one state. The empty string means no tenant. Networks and profiles must not change during its use. */
 export class Tenants {
   readonly #read: RecordReader;
+  readonly #parse: (text: string) => OwnerRecord;
   readonly #networks = new Map<string, string>();
   /** The record that was parsed last, because the questions about one host follow each other. */
   #last: { readonly text: string | null; readonly owner: OwnerRecord | null } = { text: null, owner: null };
 
-  constructor(read: RecordReader) {
+  constructor(read: RecordReader, parse: (text: string) => OwnerRecord = JSON.parse) {
     this.#read = read;
+    this.#parse = parse;
   }
 
   /** The tenant of a network, or else of the profiles that it gives to each new host. */
@@ -132,7 +135,8 @@ export class Tenants {
   }
 
   #parsed(text: string | null): OwnerRecord | null {
-    if (text !== this.#last.text) this.#last = { text, owner: JSON.parse(text ?? 'null') };
+    if (text === null) return null;
+    if (text !== this.#last.text) this.#last = { text, owner: this.#parse(text) };
     return this.#last.owner;
   }
 
@@ -150,17 +154,19 @@ export type Reach = readonly [path: string, target: string];
 
 /** Finds the paths of a grant that may show data of hosts or profiles. It may return too many, but never too few. */
 export function reachOf({ mapping, rules }: Grant): Reach[] {
-  const modes = new Map(rules?.map(({ path, mode }) => [path, mode]));
-  const allowed = rules
-    ? [...modes.keys()].filter((path) => modes.get(path) === ALLOW)
-    : mappedPaths(mapping);
+  const modes = new Map<string, AccessRule['mode']>();
+  for (const { path, mode } of rules ?? []) modes.set(path, mode);
   const isForbidden = (path: string): boolean => modes.get(path) === FORBID;
-  return allowed.flatMap((path) => {
+  const reach: Reach[] = [];
+  for (const path of rules ? modes.keys() : mappedPaths(mapping)) {
+    if (isForbidden(path)) continue;
     const [top = '*', name = '*'] = segmentsOf(path);
-    return OWNED_AREAS.flatMap((area): Reach[] => {
+    for (const area of OWNED_AREAS) {
       // A rule that starts with the area takes precedence over one that does not.
-      const isReached = top === '*' ? !isForbidden(area) && !isForbidden(`${area}/*`) : `/${top}` === area;
-      return isReached ? [[path, name === '*' ? area : `${area}/${name}`]] : [];
-    });
-  });
+      const isReached =
+        top === '*' ? !isForbidden(area) && !isForbidden(`${area}/*`) : isAtOrBelow(path, area);
+      if (isReached) reach.push([path, name === '*' ? area : `${area}/${name}`]);
+    }
+  }
+  return reach;
 }

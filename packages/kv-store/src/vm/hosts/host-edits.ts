@@ -39,6 +39,7 @@ export class HostEdits {
    */
   isUndoing = false;
   #idCount = 0;
+  readonly #parsed = new Map<string, HostRecord>();
 
   constructor(
     records: RecordEdits,
@@ -57,8 +58,12 @@ export class HostEdits {
     records.discard();
   }
 
+  /** Parses each text of a record once, however many checks need it. */
+  readonly parse = (text: string): HostRecord => this.#parsed.getOrInsertComputed(text, JSON.parse);
+
   host(name: string): HostRecord | null {
-    return JSON.parse(this.records.get('host', name) ?? 'null');
+    const text = this.records.get('host', name);
+    return text === null ? null : this.parse(text);
   }
 
   binding(client: string): Binding | null {
@@ -294,8 +299,10 @@ export class HostEdits {
   }
 
   #reindex(name: string, before: string | null, after: string | null): void {
-    for (const [kind, row] of indexRows(name, before)) this.records.mark(kind, row, false);
-    for (const [kind, row] of indexRows(name, after)) this.records.mark(kind, row, true);
+    if (before !== null)
+      for (const [kind, row] of indexRows(name, this.parse(before))) this.records.mark(kind, row, false);
+    if (after !== null)
+      for (const [kind, row] of indexRows(name, this.parse(after))) this.records.mark(kind, row, true);
   }
 }
 
@@ -309,9 +316,8 @@ function clientsWithOtherProfiles(before: string | null, after: string | null): 
   return [...clients].filter((client) => listOf(one, client) !== listOf(other, client));
 }
 
-function indexRows(name: string, text: string | null): (readonly [IndexKind, string])[] {
-  if (text === null) return [];
-  const { id, instanceId, networks, identity, profiles = [], enrolled }: HostRecord = JSON.parse(text);
+function indexRows(name: string, host: HostRecord): (readonly [IndexKind, string])[] {
+  const { id, instanceId, networks, identity, profiles = [], enrolled } = host;
   return [
     ['id', indexName(id, name)],
     ['instance', indexName(instanceId, name)],

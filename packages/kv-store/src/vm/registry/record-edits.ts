@@ -76,6 +76,11 @@ export class RecordEdits {
     this.#editOf(kind, name).value = value;
   }
 
+  /** Like `set`, for an index row that usually exists. */
+  ensure(kind: IndexKind, name: string): void {
+    if (this.#byName.get(kind)?.has(name) || !this.stored.seemsToHave(kind, name)) this.set(kind, name, '');
+  }
+
   /** Changes a row with history. The history gets the value that the row had at the first such call. */
   record(kind: RecordKind, name: string, value: string | null): void {
     const edit = this.#editOf(kind, name);

@@ -109,6 +109,11 @@ export class RegistryView {
     return this.#statements.row.get({ kind, key: name });
   }
 
+  /** Reads only the index and verifies nothing, so use it only to choose between two correct ways. */
+  seemsToHave(kind: RowKind, name: string): boolean {
+    return this.#statements.indexEntry.get(kind, name) !== undefined;
+  }
+
   /** A page of the names of one kind, in byte order. */
   names(kind: RowKind, { prefix = '', after, limit }: RecordPage): string[] {
     const from = after === undefined || follows(prefix, after) ? prefix : `${after}\0`;
@@ -334,6 +339,9 @@ function prepareStatements(db: Database.Database) {
     row: lookups.one<RecordRow>('SELECT value, version, touched FROM registry WHERE'),
     value: lookups.one<string>('SELECT value FROM registry WHERE').pluck(),
     any: lookups.any(),
+    indexEntry: db
+      .prepare<[kind: string, name: string]>('SELECT 1 FROM main.registry WHERE kind = +? AND name = ?')
+      .pluck(),
     names: lookups.range<[name: string]>('SELECT name FROM registry WHERE'),
     // Without the plus and the cast, SQLite inspects the values of these parameters, and so compiles the statement
     // again for each run.

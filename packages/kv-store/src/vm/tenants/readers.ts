@@ -1,7 +1,7 @@
 import type { Grant } from '../../commands/grant.ts';
 import { profilePathOf } from '../commands/profile.ts';
 import { type Binding, dataPathOf } from '../commands/registry.ts';
-import { type Reach, reachOf, Tenants } from '../commands/tenants.ts';
+import { type OwnerRecord, type Reach, reachOf, Tenants } from '../commands/tenants.ts';
 import type { RowKind } from '../registry/registry-view.ts';
 
 /** The readers of one state, such as the state before or after a write. See `Exposure` for what a reader is. */
@@ -9,8 +9,12 @@ export class Readers extends Tenants {
   readonly #read: (kind: RowKind, name: string) => string | null;
   readonly #grantOf: (client: string) => Grant;
 
-  constructor(read: (kind: RowKind, name: string) => string | null, grantOf: (client: string) => Grant) {
-    super(read);
+  constructor(
+    read: (kind: RowKind, name: string) => string | null,
+    grantOf: (client: string) => Grant,
+    parse?: (text: string) => OwnerRecord,
+  ) {
+    super(read, parse);
     this.#read = read;
     this.#grantOf = grantOf;
   }
@@ -30,15 +34,12 @@ export class Readers extends Tenants {
     const host = this.registered(reader);
     if (host === null) return this.readerOf(reader) === reader ? reachOf(this.#grantOf(reader)) : [];
     const { addresses, parked, next = [], profiles = [] } = host;
-    const grants = [
-      ...addresses.map(this.#grantOf),
-      ...next.map(([, grant]) => grant),
-      ...(parked ? [parked] : []),
-    ];
-    return [
-      ...profiles.map(profilePathOf).map((path): Reach => [path, path]),
-      ...grants.flatMap(reachOf).filter(([, target]) => target !== dataPathOf(reader)),
-    ];
+    const grants = [...addresses.map(this.#grantOf), ...next.map(([, grant]) => grant)];
+    if (parked) grants.push(parked);
+    const own = dataPathOf(reader);
+    const reach = profiles.map(profilePathOf).map((path): Reach => [path, path]);
+    for (const grant of grants) for (const one of reachOf(grant)) if (one[1] !== own) reach.push(one);
+    return reach;
   }
 }
 

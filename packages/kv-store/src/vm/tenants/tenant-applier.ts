@@ -3,7 +3,7 @@ import type { Recording } from '../../apply/history/prior-values.ts';
 import type { ChangedLeaves, ContentChange, TenantLeaves } from '../../apply/tables/change.ts';
 import type { ClientRows } from '../../apply/tables/client-rows.ts';
 import type { ContentCommand } from '../../commands/command.ts';
-import { rangeBelow } from '../../commands/path.ts';
+import { isAtOrBelow, rangeBelow } from '../../commands/path.ts';
 import type { Version } from '../../commands/version.ts';
 import { ownedBranchOf } from '../commands/tenants.ts';
 import type { RecordEdits } from '../registry/record-edits.ts';
@@ -17,7 +17,8 @@ export class TenantApplier {
   readonly #records: RecordEdits;
   readonly #rows: ClientRows;
   readonly #maxNames: number;
-  readonly #leaves: Database.Statement<{ branch: string; from: string; to: string }, string>;
+  readonly #leaves: Database.Statement<[branch: string, from: string, to: string], string>;
+  readonly #countRows: Database.Statement<[branch: string, from: string, to: string], number>;
   /** Undefined after a write that may have been the first use, because a preview rolls its write back. */
   #isUsed: boolean | undefined;
 
@@ -28,9 +29,11 @@ export class TenantApplier {
     this.#maxNames = maxNames;
     const leaves = 'SELECT path FROM data WHERE hidden = 0 AND path';
     this.#leaves = db
-      .prepare<{ branch: string; from: string; to: string }, string>(
-        `${leaves} = :branch UNION ALL ${leaves} >= :from AND path < :to`,
-      )
+      .prepare<[string, string, string], string>(`${leaves} = ? UNION ALL ${leaves} >= ? AND path < ?`)
+      .pluck();
+    const count = 'SELECT count(*) FROM main.data WHERE path';
+    this.#countRows = db
+      .prepare<[string, string, string], number>(`SELECT (${count} = ?) + (${count} >= ? AND path < ?)`)
       .pluck();
   }
 
@@ -96,55 +99,81 @@ export class TenantApplier {
     const tenants = this.#records.stored.tenants();
     const [earlier, present] = [new LeavesByTenant(), new LeavesByTenant()];
     const byBranch = leavesByBranch(data);
-    for (const branch of handovers?.keys() ?? []) byBranch.getOrInsert(branch, new Map());
+    for (const branch of handovers?.keys() ?? []) byBranch.getOrInsertComputed(branch, noLeaves);
     this.#records.discard();
     for (const [branch, leaves] of byBranch) {
-      const [was, tenant] =
-        branch === null ? [undefined, ''] : (handovers?.get(branch) ?? [undefined, tenants.ofBranch(branch)]);
-      if (branch === null || was === undefined) {
-        for (const [leaf, hasAppeared] of leaves) present.add(tenant, leaf, hasAppeared);
-        // A name is free again once the data that its record has left are deleted.
-        const mayBeEmpty = branch !== null && tenant !== '' && !leaves.values().some(Boolean);
-        if (mayBeEmpty && tenants.owner(branch) === null && !this.#rows.hasData(branch))
-          this.#records.record('tenant', branch, null);
+      const handover = branch === null ? undefined : handovers?.get(branch);
+      if (branch !== null && handover !== undefined) {
+        const { unchanged, all } = this.#leavesAfter(branch, leaves);
+        earlier.add(handover[0], { appeared: [], others: leaves.others.concat(unchanged) });
+        present.add(handover[1], { appeared: all, others: [] });
         continue;
       }
-      for (const [leaf, hasAppeared] of leaves) if (!hasAppeared) earlier.add(was, leaf, false);
-      for (const leaf of this.#leaves.all({ branch, ...rangeBelow(branch) })) {
-        if (!leaves.has(leaf)) earlier.add(was, leaf, false);
-        present.add(tenant, leaf, true);
-      }
+      const tenant = branch === null ? '' : tenants.ofBranch(branch);
+      present.add(tenant, leaves);
+      // A name is free again once the data that its record has left are deleted.
+      const mayBeEmpty = branch !== null && tenant !== '' && leaves.appeared.length === 0;
+      if (mayBeEmpty && tenants.owner(branch) === null && !this.#rows.hasData(branch))
+        this.#records.record('tenant', branch, null);
     }
     this.#records.flush(recording, {});
     if (Math.max(earlier.count, present.count) > this.#maxNames) return { ...changed, data: 'many' };
     const byTenant = [...earlier.list(), ...present.list()];
     return byTenant.length === 0 ? changed : { ...changed, byTenant };
   }
+
+  /** Returns the leaves that a branch has after the write, and those among them that the write has not changed. */
+  #leavesAfter(branch: string, { appeared, others }: Leaves): { all: string[]; unchanged: string[] } {
+    const { from, to } = rangeBelow(branch);
+    // The branch of a new host has only the leaves that have just appeared. Counting needs only the index.
+    if (this.#countRows.get(branch, from, to) === appeared.length) return { all: appeared, unchanged: [] };
+    const all = this.#leaves.all(branch, from, to);
+    const changed = new Set(appeared.concat(others));
+    return { all, unchanged: all.filter((leaf) => !changed.has(leaf)) };
+  }
 }
 
-/** Returns whether each changed leaf has appeared, by its branch. Null stands for the data outside hosts and profiles. */
-function leavesByBranch(data: ChangedLeaves | null): Map<string | null, Map<string, boolean>> {
-  const byBranch = new Map<string | null, Map<string, boolean>>();
-  for (const [i, leaf] of data?.paths.entries() ?? [])
-    byBranch.getOrInsertComputed(ownedBranchOf(leaf), () => new Map()).set(leaf, i < (data?.appeared ?? 0));
+/** Changed leaves. `others` have disappeared, or have another value. */
+interface Leaves {
+  readonly appeared: string[];
+  readonly others: string[];
+}
+
+function noLeaves(): Leaves {
+  return { appeared: [], others: [] };
+}
+
+/** Groups the changed leaves by their branch. Null stands for the data outside hosts and profiles. */
+function leavesByBranch(data: ChangedLeaves | null): Map<string | null, Leaves> {
+  const byBranch = new Map<string | null, Leaves>();
+  let branch: string | null = null;
+  data?.paths.forEach((leaf, i) => {
+    // The leaves of a branch usually follow each other.
+    if (branch === null || !isAtOrBelow(leaf, branch)) branch = ownedBranchOf(leaf);
+    const { appeared, others } = byBranch.getOrInsertComputed(branch, noLeaves);
+    (i < data.appeared ? appeared : others).push(leaf);
+  });
   return byBranch;
 }
 
 class LeavesByTenant {
   count = 0;
-  readonly #groups = new Map<string, { readonly appeared: string[]; readonly others: string[] }>();
+  readonly #groups = new Map<string, Leaves>();
 
-  add(tenant: string, leaf: string, hasAppeared: boolean): void {
-    const group = this.#groups.getOrInsertComputed(tenant, () => ({ appeared: [], others: [] }));
-    (hasAppeared ? group.appeared : group.others).push(leaf);
-    this.count += 1;
+  add(tenant: string, { appeared, others }: Leaves): void {
+    if (appeared.length + others.length === 0) return;
+    const group = this.#groups.getOrInsertComputed(tenant, noLeaves);
+    for (const leaf of appeared) group.appeared.push(leaf);
+    for (const leaf of others) group.others.push(leaf);
+    this.count += appeared.length + others.length;
   }
 
   list(): TenantLeaves[] {
-    return Array.from(this.#groups, ([tenant, { appeared, others }]) => ({
-      paths: appeared.concat(others),
-      appeared: appeared.length,
-      ...(tenant !== '' && { tenant }),
-    }));
+    return [...this.#groups].map(([tenant, { appeared, others }]) => {
+      const paths = appeared.concat(others);
+      return tenant === ''
+        ? { paths, appeared: appeared.length }
+        : { paths, appeared: appeared.length, tenant };
+    });
   }
 }

@@ -36,8 +36,9 @@ export class TenantEdits {
     this.before = new Readers(
       (kind, name) => records.before(kind, name),
       (client) => rows.grant(client),
+      hosts.parse,
     );
-    this.after = new Readers((kind, name) => records.get(kind, name), grantAfter);
+    this.after = new Readers((kind, name) => records.get(kind, name), grantAfter, hosts.parse);
   }
 
   /** Sets the tenant that a branch keeps in spite of its records. With the empty tenant, the records decide. */
@@ -133,7 +134,7 @@ export class TenantEdits {
   /** An exposure ends with the path that it belongs to, so that the next machine at an address does not inherit it. */
   #dropUnusedExposures(clients: readonly string[]): void {
     const { records, rows } = this.hosts;
-    if (!records.stored.has('exposure')) return;
+    if (!records.mayHave('exposure') || !records.stored.has('exposure')) return;
     const now = new Readers(
       (kind, name) => records.get(kind, name),
       (client) => rows.grant(client),
@@ -152,7 +153,7 @@ export class TenantEdits {
   }
 
   #index(area: string, tenant: string): void {
-    this.hosts.records.set('tenants', `${area}/${tenant}`, '');
+    this.hosts.records.ensure('tenants', `${area}/${tenant}`);
   }
 
   /** The profiles whose tenant changes. */

@@ -61,7 +61,7 @@ export class PlainRegistrations {
     // Below this level, the review checks the tenants in place of the state machine.
     return this.#feed.read((view) =>
       view.featureLevel() >= TENANT_RULE_LEVEL &&
-      hosts.every(({ name }) => !view.registry().row('host', name))
+      hosts.every(({ name }) => !view.registry().seemsToHave('host', name))
         ? hosts
         : null,
     );
