@@ -2,13 +2,19 @@ import { AsyncLocalStorage } from 'node:async_hooks';
 import { setImmediate } from 'node:timers';
 import { finishWithin, MAX_STEPS_AT_ONCE, type Steps } from './steps.ts';
 
+/** New requests are served at once for this time in each turn. */
+const AT_ONCE_MS = 5;
+
 /** The queues, each with the time for which it may run in one turn of the event loop. With 0, it runs one task. */
 const SLICES_MS = {
   /** Requests for boot files. */
   boots: 2,
   handshakes: 2,
-  /** Other requests that arrived when the turn was already long. */
-  requests: 2,
+  /**
+   * Other requests that arrived when the turn was already long. New requests wait behind these, so with a shorter slice
+   * a steady load would never leave the queue, in which a read costs more.
+   */
+  requests: AT_ONCE_MS,
   /** Reads of guests while large reads are queued. See `QueuedAttempts`. */
   attempts: 2,
   /** The ends of long polls, and other reactions to a change. */
@@ -32,8 +38,6 @@ const MAX_TASKS_PER_SLICE = 128;
  * write the responses. Alternating between building and writing a response takes a third more CPU time.
  */
 const WAKE_GROUP = { tasks: 32, ms: 1 };
-/** New requests are served at once for this time in each turn. */
-const AT_ONCE_MS = 5;
 
 type Task = () => void;
 

@@ -75,15 +75,17 @@ export class Client implements Cached {
 
   /** The owner of the address in the newest state. Null if the address is free. */
   owner(): Owner | null {
-    const { name } = this;
-    const clients = this.#clients;
-    if (name === null) return null;
-    if (this.#owner !== undefined && this.#holdsAt(clients.feed.version)) return this.#owner;
-    return clients.feed.read((view, version) => {
-      this.#moveTo(version);
-      this.#owner = readOwner(view, name, clients.isInUse(view, hasSessionModes));
-      return this.#owner;
-    });
+    const { feed } = this.#clients;
+    if (this.name === null) return null;
+    if (this.#owner !== undefined && this.#holdsAt(feed.version)) return this.#owner;
+    return feed.read((view) => this.ownerIn(view));
+  }
+
+  ownerIn(view: StateView): Owner | null {
+    this.#moveTo(view.version());
+    if (this.#owner === undefined)
+      this.#owner = readOwner(view, this.name ?? '', this.#clients.isInUse(view, hasSessionModes));
+    return this.#owner;
   }
 
   standing(): Standing {

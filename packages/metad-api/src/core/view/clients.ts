@@ -115,7 +115,9 @@ export class Clients {
     this.#drafts += 1;
     this.#drafted[this.#drafts % MAX_DRAFTS]?.dropDraft();
     this.#drafted[this.#drafts % MAX_DRAFTS] = client;
-    const fence = view.hasTenants() ? sources?.fenceOf(view, client.name ?? '', grant, derived) : null;
+    const fence = view.hasTenants()
+      ? sources?.fenceOf(view, client.name ?? '', grant, derived, client.ownerIn(view))
+      : null;
     return fenced(compileEntitlement(this.#drafts, grant, derived), fence);
   }
 

@@ -5,6 +5,7 @@ import { Access, type TenantSource } from './access.ts';
 import type { Boot, BootViews } from './boot-views.ts';
 import { type Fence, FencedAccess } from './fence.ts';
 import { type DerivedKey, type Mapping, readMapping, withDerivedKey } from './mapping.ts';
+import type { Owner } from './owners.ts';
 
 /** Everything that decides what a client sees: its access rules, its mapping and its host's boot files. Immutable. */
 export interface Entitlement {
@@ -34,9 +35,15 @@ export interface GrantSources {
   hasDerivedKeys(view: StateView): boolean;
   /**
    * Returns the fence of a client or a range with this grant. Null if the grant can lead to no other tenant. Call it only
-   * if `view.hasTenants()`.
+   * if `view.hasTenants()`. `owner` saves a query.
    */
-  fenceOf(view: StateView, client: string, grant: OwnGrant, derived?: DerivedKey): Fence | null;
+  fenceOf(
+    view: StateView,
+    client: string,
+    grant: OwnGrant,
+    derived?: DerivedKey,
+    owner?: Owner | null,
+  ): Fence | null;
   /** Returns the range that applies to a client without a host, a mapping and rules. */
   findRange(view: StateView, client: string): StoredRange | null;
 }

@@ -2,15 +2,15 @@ import type { Version } from '@metad/kv-store';
 import type { StateView } from '@metad/kv-store/internal';
 import type { Binding, SessionMode } from '@metad/kv-store/internal/vm';
 
-/** The host that owns an address, with only the fields that session tokens and open requests depend on. */
-export interface Owner extends Pick<Binding, 'bindsTokens'> {
+/** The host that owns an address, with only the fields that tenants, session tokens and open requests depend on. */
+export interface Owner extends Pick<Binding, 'host' | 'bindsTokens'> {
   /** The id of the address lease. It is new each time that a host gets the address, and never repeats. */
   readonly leaseId: string;
   readonly session: SessionMode | undefined;
 }
 
 /** The owner of an address that has a mapping or rules, but no host. */
-const WITHOUT_HOST: Owner = { leaseId: '', bindsTokens: false, session: undefined };
+const WITHOUT_HOST: Owner = { host: '', leaseId: '', bindsTokens: false, session: undefined };
 
 export function hasSessionModes(view: StateView): boolean {
   return view.registry().has('session');
@@ -22,6 +22,7 @@ export function readOwner(view: StateView, client: string, mayHaveMode = true): 
   const binding = registry.binding(client);
   if (binding === undefined) return registry.row('unnamed', client) === undefined ? null : WITHOUT_HOST;
   return {
+    host: binding.host,
     leaseId: binding.tenure,
     bindsTokens: binding.bindsTokens,
     session: mayHaveMode ? registry.session(binding.host) : undefined,

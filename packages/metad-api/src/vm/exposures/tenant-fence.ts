@@ -13,6 +13,7 @@ import { Access, type TenantSource } from '../../core/view/access.ts';
 import type { OwnGrant } from '../../core/view/entitlements.ts';
 import type { Fence } from '../../core/view/fence.ts';
 import type { DerivedKey } from '../../core/view/mapping.ts';
+import type { Owner } from '../../core/view/owners.ts';
 
 /** The rule for tenants: a machine sees data without a tenant, those of its own tenant, and those exposed to it. */
 export class TenantFence implements Fence {
@@ -68,6 +69,7 @@ export function fenceOf(
   client: string,
   { rules, mapping }: OwnGrant,
   derived?: DerivedKey,
+  owner?: Owner | null,
 ): Fence | null {
   const targets = rules === null && mapping?.flatMap((key) => key.targets);
   const reach = reachOf({
@@ -76,7 +78,7 @@ export function fenceOf(
   });
   if (reach.length === 0 && derived === undefined) return null;
   const registry = view.registry();
-  const binding = registry.binding(client);
+  const binding = owner ?? registry.binding(client);
   // Only a registered host binds tokens, which saves reading its record.
   const reader = binding?.bindsTokens ? binding.host : registry.readerOf(client);
   const isNarrow = reach.every(([, target]) => reader !== client && target === dataPathOf(reader));
