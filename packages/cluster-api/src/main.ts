@@ -56,7 +56,6 @@ async function main(args: readonly string[]): Promise<void> {
   logIgnoredSignals(logger);
   logger.info({ id: config.id, data: config.dataDir }, `starting metad ${PACKAGE_VERSION}`);
   for (const warning of warnings) logger.warn(warning);
-  saveCompiledCode();
   await run({ args, config, logger });
 }
 
@@ -106,6 +105,7 @@ async function run({ args, config, logger }: Run): Promise<void> {
     pidFile.reserve();
     const onCreated = (created: Daemon) => {
       daemon = created;
+      saveCompiledCode();
     };
     const started = Daemon.start({
       config,

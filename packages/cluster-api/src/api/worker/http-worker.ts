@@ -338,6 +338,7 @@ function serveNode(
       beforeRead();
       listener(request, response);
     };
+  saveCompiledCode();
   followStatus();
   post({ type: 'serving' });
   return {
@@ -463,5 +464,4 @@ async function closeAll({ open }: Ports, channel: MessagePort): Promise<void> {
   channel.close();
 }
 
-saveCompiledCode();
 await run(workerData);
