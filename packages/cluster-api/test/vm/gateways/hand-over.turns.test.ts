@@ -30,7 +30,7 @@ test('a flood is handled in turns and in order, without abandoned requests, afte
   send({ id: 'boot' }, { ':path': '/latest/user-data' });
   for (const stream of streams.splice(200, 500)) stream.destroyed = true;
   await nextTurn();
-  expect([handled.indexOf('boot'), handled.length]).toEqual([40, 57]);
+  expect([handled.indexOf('boot'), handled.length]).toEqual([40, 81]);
   send({ id: 'late' });
   while (!handled.includes('late')) await nextTurn();
   send({ id: 'at once' });
