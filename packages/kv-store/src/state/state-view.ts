@@ -445,7 +445,7 @@ function prepareStatements(db: Database.Database) {
       .raw(),
     rulesPage: db
       .prepare<[after: string, limit: number], [host: string, rules: string]>(
-        'SELECT host, rules FROM rules WHERE host > ? ORDER BY host LIMIT ?',
+        'SELECT host, rules FROM rules WHERE host > ? ORDER BY host LIMIT CAST(? AS INTEGER)',
       )
       .raw(),
   };

@@ -136,8 +136,9 @@ export class Lookups {
       .join();
   }
 
+  /** See `#rows` for the plus. */
   #bound(name: string): string {
-    return this.#table === 'registry' ? `(+:kind, ${name})` : name;
+    return this.#table === 'registry' ? `(+:kind, ${name})` : `+${name}`;
   }
 
   /** An expression that throws if the first entry that meets the condition is damaged, and is NULL otherwise. */
