@@ -1527,6 +1527,121 @@ components:
         - allowed
         - boot
         - password
+    GroupPage:
+      type: object
+      properties:
+        groups:
+          type: array
+          items:
+            $ref: "#/components/schemas/Group"
+        cursor:
+          type:
+            - string
+            - "null"
+      required:
+        - groups
+        - cursor
+    Group:
+      type: object
+      properties:
+        name:
+          type: string
+        profile:
+          type:
+            - string
+            - "null"
+        hosts:
+          type: array
+          items:
+            type: string
+        tenant:
+          type: string
+        presence:
+          type:
+            - string
+            - "null"
+          description: The branch that has one value for each present member
+        ttl:
+          type: integer
+          description: The seconds after which a silent member becomes absent
+          format: int64
+        slots:
+          type:
+            - integer
+            - "null"
+          description: How many members may reload at once
+          format: int64
+        slotTimeout:
+          type: integer
+          description: The seconds after which a silent member loses its slot
+          format: int64
+        holders:
+          type: array
+          items:
+            type: object
+            properties:
+              host:
+                type: string
+              since:
+                type: string
+                format: date-time
+            required:
+              - host
+              - since
+          description: The members that hold a reload slot
+        warning:
+          type:
+            - string
+            - "null"
+          description: Why the group does not work as declared, or why silent members are kept
+      required:
+        - name
+        - profile
+        - hosts
+        - tenant
+        - presence
+        - ttl
+        - slots
+        - slotTimeout
+        - holders
+        - warning
+    GroupMemberPage:
+      type: object
+      properties:
+        group-members:
+          type: array
+          items:
+            $ref: "#/components/schemas/GroupMember"
+        cursor:
+          type:
+            - string
+            - "null"
+      required:
+        - group-members
+        - cursor
+    GroupMember:
+      type: object
+      properties:
+        host:
+          type: string
+        state:
+          type: string
+          enum:
+            - present
+            - absent
+            - member
+            - excluded
+          description: "`member`: the group has no presence. `excluded`: the host has another tenant, or another group takes precedence"
+        since:
+          type:
+            - string
+            - "null"
+          format: date-time
+          description: Since when the host has been present
+      required:
+        - host
+        - state
+        - since
     Condition:
       type: object
       properties:
@@ -2354,6 +2469,10 @@ components:
             unknown:
               type: integer
               format: int64
+            absent:
+              type: integer
+              description: The absent members of groups, for which the rollout does not wait. Omitted if there are none
+              format: int64
             applied:
               type: integer
               description: The number of hosts that have applied the version. This count and `failed` are present only with applied=true
@@ -2413,6 +2532,7 @@ components:
             - behind
             - idle
             - unknown
+            - absent
             - applied
             - failed
         host:
@@ -13562,6 +13682,381 @@ paths:
             text/plain; charset=utf-8:
               schema:
                 type: string
+  /v1/groups:
+    get:
+      operationId: listGroups
+      tags:
+        - hosts
+      summary: List the groups that are declared below /_metad/groups, with their reload slots and warnings
+      security:
+        - {}
+        - token:
+            - read
+        - token:
+            - rules
+      parameters:
+        - name: Accept
+          in: header
+          description: The format of the response. Without this header, the response is plain text
+          schema:
+            type: string
+            default: application/json
+        - name: X-Metad-Version
+          in: header
+          description: The minimum version that the response must have, like the query parameter min_version
+          schema:
+            type: string
+        - schema:
+            type: integer
+            minimum: 1
+            maximum: 999999999
+          required: false
+          name: limit
+          in: query
+        - schema:
+            type: string
+          required: false
+          name: cursor
+          in: query
+        - schema:
+            type: string
+            description: Format JSON with line breaks; "false" turns it off
+          required: false
+          description: Format JSON with line breaks; "false" turns it off
+          name: pretty
+          in: query
+        - schema:
+            type: string
+            enum:
+              - local
+              - linearizable
+          required: false
+          name: consistency
+          in: query
+        - schema:
+            type: integer
+            minimum: 0
+            maximum: 9007199254740991
+            format: int64
+          required: false
+          name: min_version
+          in: query
+        - schema:
+            type: string
+            pattern: ^(?:\d+(?:\.\d+)?)?$
+          required: false
+          name: max_lag
+          in: query
+      responses:
+        "200":
+          description: A page of groups
+          headers:
+            X-Metad-RequestID:
+              description: The ID of the request in the audit, error and debug logs
+              schema:
+                type: string
+            X-Metad-Version:
+              description: The version of the state that the request read or created, if any
+              schema:
+                type: string
+            ETag:
+              description: The value to send in If-Match or If-None-Match in a later request. Not every response has an ETag
+              schema:
+                type: string
+            X-Metad-Stale:
+              description: '"true" if the request has consistency=local and the node is stale. Send X-Metad-Stale: refuse to get 503 instead'
+              schema:
+                type: string
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/GroupPage"
+            application/yaml:
+              schema:
+                $ref: "#/components/schemas/GroupPage"
+        default:
+          description: The request failed. The body describes the error
+          headers:
+            X-Metad-RequestID:
+              description: The ID of the request in the audit, error and debug logs
+              schema:
+                type: string
+            X-Metad-Version:
+              description: The version of the state that the request read or created, if any
+              schema:
+                type: string
+            Retry-After:
+              description: Seconds after which a retry may succeed
+              schema:
+                type: string
+            WWW-Authenticate:
+              description: The required authentication scheme. It is sent with status 401
+              schema:
+                type: string
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Problem"
+            application/yaml:
+              schema:
+                $ref: "#/components/schemas/Problem"
+            text/plain; charset=utf-8:
+              schema:
+                type: string
+  /v1/group-members:
+    get:
+      operationId: listGroupMembers
+      tags:
+        - hosts
+      summary: List the hosts of a group, and since when each has been present
+      security:
+        - {}
+        - token:
+            - read
+        - token:
+            - rules
+      parameters:
+        - name: Accept
+          in: header
+          description: The format of the response. Without this header, the response is plain text
+          schema:
+            type: string
+            default: application/json
+        - name: X-Metad-Version
+          in: header
+          description: The minimum version that the response must have, like the query parameter min_version
+          schema:
+            type: string
+        - schema:
+            type: integer
+            minimum: 1
+            maximum: 999999999
+          required: false
+          name: limit
+          in: query
+        - schema:
+            type: string
+          required: false
+          name: cursor
+          in: query
+        - schema:
+            type: string
+            description: Format JSON with line breaks; "false" turns it off
+          required: false
+          description: Format JSON with line breaks; "false" turns it off
+          name: pretty
+          in: query
+        - schema:
+            type: string
+            enum:
+              - local
+              - linearizable
+          required: false
+          name: consistency
+          in: query
+        - schema:
+            type: integer
+            minimum: 0
+            maximum: 9007199254740991
+            format: int64
+          required: false
+          name: min_version
+          in: query
+        - schema:
+            type: string
+            pattern: ^(?:\d+(?:\.\d+)?)?$
+          required: false
+          name: max_lag
+          in: query
+        - schema:
+            type: string
+            description: The name of the group
+          required: true
+          description: The name of the group
+          name: group
+          in: query
+      responses:
+        "200":
+          description: A page of members
+          headers:
+            X-Metad-RequestID:
+              description: The ID of the request in the audit, error and debug logs
+              schema:
+                type: string
+            X-Metad-Version:
+              description: The version of the state that the request read or created, if any
+              schema:
+                type: string
+            ETag:
+              description: The value to send in If-Match or If-None-Match in a later request. Not every response has an ETag
+              schema:
+                type: string
+            X-Metad-Stale:
+              description: '"true" if the request has consistency=local and the node is stale. Send X-Metad-Stale: refuse to get 503 instead'
+              schema:
+                type: string
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/GroupMemberPage"
+            application/yaml:
+              schema:
+                $ref: "#/components/schemas/GroupMemberPage"
+        default:
+          description: The request failed. The body describes the error
+          headers:
+            X-Metad-RequestID:
+              description: The ID of the request in the audit, error and debug logs
+              schema:
+                type: string
+            X-Metad-Version:
+              description: The version of the state that the request read or created, if any
+              schema:
+                type: string
+            Retry-After:
+              description: Seconds after which a retry may succeed
+              schema:
+                type: string
+            WWW-Authenticate:
+              description: The required authentication scheme. It is sent with status 401
+              schema:
+                type: string
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Problem"
+            application/yaml:
+              schema:
+                $ref: "#/components/schemas/Problem"
+            text/plain; charset=utf-8:
+              schema:
+                type: string
+  /v1/slots/{name}:
+    delete:
+      operationId: freeSlot
+      tags:
+        - hosts
+      summary: Take the reload slot from a host, so that the next member of its group can reload
+      security:
+        - {}
+        - token:
+            - admin
+      parameters:
+        - name: Accept
+          in: header
+          description: The format of the response. Without this header, the response is plain text
+          schema:
+            type: string
+            default: application/json
+        - schema:
+            type: string
+            minLength: 1
+          required: true
+          name: name
+          in: path
+        - schema:
+            type: string
+            description: Format JSON with line breaks; "false" turns it off
+          required: false
+          description: Format JSON with line breaks; "false" turns it off
+          name: pretty
+          in: query
+        - schema:
+            type: string
+            pattern: ^[!-~]{1,255}$
+          required: false
+          name: idempotency-key
+          in: header
+        - schema:
+            type: string
+          required: false
+          name: x-metad-author
+          in: header
+        - schema:
+            type: string
+            description: Apply the write only if the lease with this id is held
+          required: false
+          description: Apply the write only if the lease with this id is held
+          name: x-metad-if-lease
+          in: header
+        - schema:
+            type: string
+            description: Like X-Metad-If-Lease, and the values end with the lease
+          required: false
+          description: Like X-Metad-If-Lease, and the values end with the lease
+          name: x-metad-lease
+          in: header
+      responses:
+        "200":
+          description: The write was committed, and has been applied on this node
+          headers:
+            X-Metad-RequestID:
+              description: The ID of the request in the audit, error and debug logs
+              schema:
+                type: string
+            X-Metad-Version:
+              description: The version of the state that the request read or created, if any
+              schema:
+                type: string
+            X-Metad-Warning:
+              description: A JSON list of warnings. It is present if the write succeeded but is probably a mistake
+              schema:
+                type: string
+            X-Metad-Warning-Details:
+              description: "A JSON list with one item for each warning: its ProblemDetails, or null if it has none"
+              schema:
+                type: string
+            Idempotency-Replayed:
+              description: '"true" if an earlier request with the same Idempotency-Key already applied the write'
+              schema:
+                type: string
+            X-Metad-Changed:
+              description: '"false" if the write has changed nothing, and so has created no version'
+              schema:
+                type: string
+            X-Metad-Undo:
+              description: '"none" if the write cannot be undone'
+              schema:
+                type: string
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Confirmation"
+            application/yaml:
+              schema:
+                $ref: "#/components/schemas/Confirmation"
+            text/plain; charset=utf-8:
+              schema:
+                type: string
+        default:
+          description: The request failed. The body describes the error
+          headers:
+            X-Metad-RequestID:
+              description: The ID of the request in the audit, error and debug logs
+              schema:
+                type: string
+            X-Metad-Version:
+              description: The version of the state that the request read or created, if any
+              schema:
+                type: string
+            Retry-After:
+              description: Seconds after which a retry may succeed
+              schema:
+                type: string
+            WWW-Authenticate:
+              description: The required authentication scheme. It is sent with status 401
+              schema:
+                type: string
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Problem"
+            application/yaml:
+              schema:
+                $ref: "#/components/schemas/Problem"
+            text/plain; charset=utf-8:
+              schema:
+                type: string
   /v1/batch:
     post:
       operationId: batch
@@ -15864,11 +16359,12 @@ paths:
                 - behind
                 - idle
                 - unknown
+                - absent
                 - applied
                 - failed
-            description: "Lists only the hosts in these states. Default: behind,unknown; with `applied` also failed,delivered"
+            description: "Lists only the hosts in these states. Default: behind,unknown,absent; with `applied` also failed,delivered"
           required: false
-          description: "Lists only the hosts in these states. Default: behind,unknown; with `applied` also failed,delivered"
+          description: "Lists only the hosts in these states. Default: behind,unknown,absent; with `applied` also failed,delivered"
           style: form
           explode: false
           name: state
@@ -16036,11 +16532,12 @@ paths:
                 - behind
                 - idle
                 - unknown
+                - absent
                 - applied
                 - failed
-            description: "Lists only the hosts in these states. Default: behind,unknown; with `applied` also failed,delivered"
+            description: "Lists only the hosts in these states. Default: behind,unknown,absent; with `applied` also failed,delivered"
           required: false
-          description: "Lists only the hosts in these states. Default: behind,unknown; with `applied` also failed,delivered"
+          description: "Lists only the hosts in these states. Default: behind,unknown,absent; with `applied` also failed,delivered"
           style: form
           explode: false
           name: state
@@ -16222,11 +16719,12 @@ paths:
                 - behind
                 - idle
                 - unknown
+                - absent
                 - applied
                 - failed
-            description: "Lists only the hosts in these states. Default: behind,unknown; with `applied` also failed,delivered"
+            description: "Lists only the hosts in these states. Default: behind,unknown,absent; with `applied` also failed,delivered"
           required: false
-          description: "Lists only the hosts in these states. Default: behind,unknown; with `applied` also failed,delivered"
+          description: "Lists only the hosts in these states. Default: behind,unknown,absent; with `applied` also failed,delivered"
           style: form
           explode: false
           name: state

@@ -106,6 +106,24 @@ components:
           description: The cursor of the copy to which the patch applies
         patch:
           $ref: "#/components/schemas/Patch"
+    Membership:
+      description: The client's place in its group
+      type: object
+      required:
+        - group
+        - interval
+        - slot
+      properties:
+        group:
+          type: string
+        interval:
+          type: number
+          description: The seconds after which the member must report again
+        slot:
+          description: The reload slot that the member holds
+          anyOf:
+            - type: string
+            - type: "null"
     NotFound:
       type: object
       required:
@@ -4555,6 +4573,1117 @@ paths:
               schema:
                 type: string
           description: The guest has exceeded the rate limit for identity tokens
+        "503":
+          content:
+            text/plain:
+              schema:
+                type: string
+          headers:
+            X-Metad-RequestID:
+              description: The ID of the request in the node's log
+              schema:
+                type: string
+            X-Metad-Version:
+              description: The version of the data in the response. Errors other than 404 and 413 normally repeat the version that the request specified
+              schema:
+                type: string
+            X-Metad-Stale:
+              description: "`true` if the node could not confirm with the leader that its data is up to date"
+              schema:
+                type: string
+            X-Metad-Port:
+              description: "`metadata` if the path begins with /v1/, so that a client of the manage API can detect that it uses the wrong port"
+              schema:
+                type: string
+            X-Metad-Warning:
+              description: A JSON array with a warning message. Sent if the node does not understand the version in a long poll
+              schema:
+                type: string
+            X-Metad-Last-State:
+              description: "`true` if the node is serving its last stored state, because it has found no leader since it started"
+              schema:
+                type: string
+            X-Metad-Error:
+              description: A machine-readable error code
+              required: true
+              schema:
+                type: string
+            X-Metad-Unregistered:
+              description: "`true` if the guest is not registered yet and should retry"
+              schema:
+                type: string
+            Retry-After:
+              description: Seconds after which a retry may succeed
+              schema:
+                type: string
+            WWW-Authenticate:
+              description: Sent with status 401
+              schema:
+                type: string
+          description: The node cannot reach a quorum, or the client's address was reassigned during the request. Retry the request
+  /group/up:
+    put:
+      operationId: reportUp
+      summary: Report that this member of a group works
+      responses:
+        "200":
+          description: The request has taken effect
+          headers:
+            X-Metad-RequestID:
+              description: The ID of the request in the node's log
+              schema:
+                type: string
+            X-Metad-Version:
+              description: The version of the data in the response. Errors other than 404 and 413 normally repeat the version that the request specified
+              schema:
+                type: string
+            X-Metad-Stale:
+              description: "`true` if the node could not confirm with the leader that its data is up to date"
+              schema:
+                type: string
+            X-Metad-Port:
+              description: "`metadata` if the path begins with /v1/, so that a client of the manage API can detect that it uses the wrong port"
+              schema:
+                type: string
+            X-Metad-Warning:
+              description: A JSON array with a warning message. Sent if the node does not understand the version in a long poll
+              schema:
+                type: string
+            X-Metad-Last-State:
+              description: "`true` if the node is serving its last stored state, because it has found no leader since it started"
+              schema:
+                type: string
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Membership"
+        "401":
+          content:
+            text/plain:
+              schema:
+                type: string
+          headers:
+            X-Metad-RequestID:
+              description: The ID of the request in the node's log
+              schema:
+                type: string
+            X-Metad-Version:
+              description: The version of the data in the response. Errors other than 404 and 413 normally repeat the version that the request specified
+              schema:
+                type: string
+            X-Metad-Stale:
+              description: "`true` if the node could not confirm with the leader that its data is up to date"
+              schema:
+                type: string
+            X-Metad-Port:
+              description: "`metadata` if the path begins with /v1/, so that a client of the manage API can detect that it uses the wrong port"
+              schema:
+                type: string
+            X-Metad-Warning:
+              description: A JSON array with a warning message. Sent if the node does not understand the version in a long poll
+              schema:
+                type: string
+            X-Metad-Last-State:
+              description: "`true` if the node is serving its last stored state, because it has found no leader since it started"
+              schema:
+                type: string
+            X-Metad-Error:
+              description: A machine-readable error code
+              required: true
+              schema:
+                type: string
+            X-Metad-Unregistered:
+              description: "`true` if the guest is not registered yet and should retry"
+              schema:
+                type: string
+            Retry-After:
+              description: Seconds after which a retry may succeed
+              schema:
+                type: string
+            WWW-Authenticate:
+              description: Sent with status 401
+              schema:
+                type: string
+          description: The session token is missing, has expired, or belongs to another client
+        "403":
+          content:
+            text/plain:
+              schema:
+                type: string
+          headers:
+            X-Metad-RequestID:
+              description: The ID of the request in the node's log
+              schema:
+                type: string
+            X-Metad-Version:
+              description: The version of the data in the response. Errors other than 404 and 413 normally repeat the version that the request specified
+              schema:
+                type: string
+            X-Metad-Stale:
+              description: "`true` if the node could not confirm with the leader that its data is up to date"
+              schema:
+                type: string
+            X-Metad-Port:
+              description: "`metadata` if the path begins with /v1/, so that a client of the manage API can detect that it uses the wrong port"
+              schema:
+                type: string
+            X-Metad-Warning:
+              description: A JSON array with a warning message. Sent if the node does not understand the version in a long poll
+              schema:
+                type: string
+            X-Metad-Last-State:
+              description: "`true` if the node is serving its last stored state, because it has found no leader since it started"
+              schema:
+                type: string
+            X-Metad-Error:
+              description: A machine-readable error code
+              required: true
+              schema:
+                type: string
+            X-Metad-Unregistered:
+              description: "`true` if the guest is not registered yet and should retry"
+              schema:
+                type: string
+            Retry-After:
+              description: Seconds after which a retry may succeed
+              schema:
+                type: string
+            WWW-Authenticate:
+              description: Sent with status 401
+              schema:
+                type: string
+          description: The request comes from a web page or through an unknown proxy
+        "405":
+          content:
+            text/plain:
+              schema:
+                type: string
+          headers:
+            X-Metad-RequestID:
+              description: The ID of the request in the node's log
+              schema:
+                type: string
+            X-Metad-Version:
+              description: The version of the data in the response. Errors other than 404 and 413 normally repeat the version that the request specified
+              schema:
+                type: string
+            X-Metad-Stale:
+              description: "`true` if the node could not confirm with the leader that its data is up to date"
+              schema:
+                type: string
+            X-Metad-Port:
+              description: "`metadata` if the path begins with /v1/, so that a client of the manage API can detect that it uses the wrong port"
+              schema:
+                type: string
+            X-Metad-Warning:
+              description: A JSON array with a warning message. Sent if the node does not understand the version in a long poll
+              schema:
+                type: string
+            X-Metad-Last-State:
+              description: "`true` if the node is serving its last stored state, because it has found no leader since it started"
+              schema:
+                type: string
+            X-Metad-Error:
+              description: A machine-readable error code
+              required: true
+              schema:
+                type: string
+            X-Metad-Unregistered:
+              description: "`true` if the guest is not registered yet and should retry"
+              schema:
+                type: string
+            Retry-After:
+              description: Seconds after which a retry may succeed
+              schema:
+                type: string
+            WWW-Authenticate:
+              description: Sent with status 401
+              schema:
+                type: string
+          description: The client is not a member of a group
+        "503":
+          content:
+            text/plain:
+              schema:
+                type: string
+          headers:
+            X-Metad-RequestID:
+              description: The ID of the request in the node's log
+              schema:
+                type: string
+            X-Metad-Version:
+              description: The version of the data in the response. Errors other than 404 and 413 normally repeat the version that the request specified
+              schema:
+                type: string
+            X-Metad-Stale:
+              description: "`true` if the node could not confirm with the leader that its data is up to date"
+              schema:
+                type: string
+            X-Metad-Port:
+              description: "`metadata` if the path begins with /v1/, so that a client of the manage API can detect that it uses the wrong port"
+              schema:
+                type: string
+            X-Metad-Warning:
+              description: A JSON array with a warning message. Sent if the node does not understand the version in a long poll
+              schema:
+                type: string
+            X-Metad-Last-State:
+              description: "`true` if the node is serving its last stored state, because it has found no leader since it started"
+              schema:
+                type: string
+            X-Metad-Error:
+              description: A machine-readable error code
+              required: true
+              schema:
+                type: string
+            X-Metad-Unregistered:
+              description: "`true` if the guest is not registered yet and should retry"
+              schema:
+                type: string
+            Retry-After:
+              description: Seconds after which a retry may succeed
+              schema:
+                type: string
+            WWW-Authenticate:
+              description: Sent with status 401
+              schema:
+                type: string
+          description: The node cannot reach a quorum, or the client's address was reassigned during the request. Retry the request
+  /group/down:
+    put:
+      operationId: reportDown
+      summary: Report that this member of a group does not work
+      responses:
+        "200":
+          description: The request has taken effect
+          headers:
+            X-Metad-RequestID:
+              description: The ID of the request in the node's log
+              schema:
+                type: string
+            X-Metad-Version:
+              description: The version of the data in the response. Errors other than 404 and 413 normally repeat the version that the request specified
+              schema:
+                type: string
+            X-Metad-Stale:
+              description: "`true` if the node could not confirm with the leader that its data is up to date"
+              schema:
+                type: string
+            X-Metad-Port:
+              description: "`metadata` if the path begins with /v1/, so that a client of the manage API can detect that it uses the wrong port"
+              schema:
+                type: string
+            X-Metad-Warning:
+              description: A JSON array with a warning message. Sent if the node does not understand the version in a long poll
+              schema:
+                type: string
+            X-Metad-Last-State:
+              description: "`true` if the node is serving its last stored state, because it has found no leader since it started"
+              schema:
+                type: string
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Membership"
+        "401":
+          content:
+            text/plain:
+              schema:
+                type: string
+          headers:
+            X-Metad-RequestID:
+              description: The ID of the request in the node's log
+              schema:
+                type: string
+            X-Metad-Version:
+              description: The version of the data in the response. Errors other than 404 and 413 normally repeat the version that the request specified
+              schema:
+                type: string
+            X-Metad-Stale:
+              description: "`true` if the node could not confirm with the leader that its data is up to date"
+              schema:
+                type: string
+            X-Metad-Port:
+              description: "`metadata` if the path begins with /v1/, so that a client of the manage API can detect that it uses the wrong port"
+              schema:
+                type: string
+            X-Metad-Warning:
+              description: A JSON array with a warning message. Sent if the node does not understand the version in a long poll
+              schema:
+                type: string
+            X-Metad-Last-State:
+              description: "`true` if the node is serving its last stored state, because it has found no leader since it started"
+              schema:
+                type: string
+            X-Metad-Error:
+              description: A machine-readable error code
+              required: true
+              schema:
+                type: string
+            X-Metad-Unregistered:
+              description: "`true` if the guest is not registered yet and should retry"
+              schema:
+                type: string
+            Retry-After:
+              description: Seconds after which a retry may succeed
+              schema:
+                type: string
+            WWW-Authenticate:
+              description: Sent with status 401
+              schema:
+                type: string
+          description: The session token is missing, has expired, or belongs to another client
+        "403":
+          content:
+            text/plain:
+              schema:
+                type: string
+          headers:
+            X-Metad-RequestID:
+              description: The ID of the request in the node's log
+              schema:
+                type: string
+            X-Metad-Version:
+              description: The version of the data in the response. Errors other than 404 and 413 normally repeat the version that the request specified
+              schema:
+                type: string
+            X-Metad-Stale:
+              description: "`true` if the node could not confirm with the leader that its data is up to date"
+              schema:
+                type: string
+            X-Metad-Port:
+              description: "`metadata` if the path begins with /v1/, so that a client of the manage API can detect that it uses the wrong port"
+              schema:
+                type: string
+            X-Metad-Warning:
+              description: A JSON array with a warning message. Sent if the node does not understand the version in a long poll
+              schema:
+                type: string
+            X-Metad-Last-State:
+              description: "`true` if the node is serving its last stored state, because it has found no leader since it started"
+              schema:
+                type: string
+            X-Metad-Error:
+              description: A machine-readable error code
+              required: true
+              schema:
+                type: string
+            X-Metad-Unregistered:
+              description: "`true` if the guest is not registered yet and should retry"
+              schema:
+                type: string
+            Retry-After:
+              description: Seconds after which a retry may succeed
+              schema:
+                type: string
+            WWW-Authenticate:
+              description: Sent with status 401
+              schema:
+                type: string
+          description: The request comes from a web page or through an unknown proxy
+        "405":
+          content:
+            text/plain:
+              schema:
+                type: string
+          headers:
+            X-Metad-RequestID:
+              description: The ID of the request in the node's log
+              schema:
+                type: string
+            X-Metad-Version:
+              description: The version of the data in the response. Errors other than 404 and 413 normally repeat the version that the request specified
+              schema:
+                type: string
+            X-Metad-Stale:
+              description: "`true` if the node could not confirm with the leader that its data is up to date"
+              schema:
+                type: string
+            X-Metad-Port:
+              description: "`metadata` if the path begins with /v1/, so that a client of the manage API can detect that it uses the wrong port"
+              schema:
+                type: string
+            X-Metad-Warning:
+              description: A JSON array with a warning message. Sent if the node does not understand the version in a long poll
+              schema:
+                type: string
+            X-Metad-Last-State:
+              description: "`true` if the node is serving its last stored state, because it has found no leader since it started"
+              schema:
+                type: string
+            X-Metad-Error:
+              description: A machine-readable error code
+              required: true
+              schema:
+                type: string
+            X-Metad-Unregistered:
+              description: "`true` if the guest is not registered yet and should retry"
+              schema:
+                type: string
+            Retry-After:
+              description: Seconds after which a retry may succeed
+              schema:
+                type: string
+            WWW-Authenticate:
+              description: Sent with status 401
+              schema:
+                type: string
+          description: The client is not a member of a group
+        "503":
+          content:
+            text/plain:
+              schema:
+                type: string
+          headers:
+            X-Metad-RequestID:
+              description: The ID of the request in the node's log
+              schema:
+                type: string
+            X-Metad-Version:
+              description: The version of the data in the response. Errors other than 404 and 413 normally repeat the version that the request specified
+              schema:
+                type: string
+            X-Metad-Stale:
+              description: "`true` if the node could not confirm with the leader that its data is up to date"
+              schema:
+                type: string
+            X-Metad-Port:
+              description: "`metadata` if the path begins with /v1/, so that a client of the manage API can detect that it uses the wrong port"
+              schema:
+                type: string
+            X-Metad-Warning:
+              description: A JSON array with a warning message. Sent if the node does not understand the version in a long poll
+              schema:
+                type: string
+            X-Metad-Last-State:
+              description: "`true` if the node is serving its last stored state, because it has found no leader since it started"
+              schema:
+                type: string
+            X-Metad-Error:
+              description: A machine-readable error code
+              required: true
+              schema:
+                type: string
+            X-Metad-Unregistered:
+              description: "`true` if the guest is not registered yet and should retry"
+              schema:
+                type: string
+            Retry-After:
+              description: Seconds after which a retry may succeed
+              schema:
+                type: string
+            WWW-Authenticate:
+              description: Sent with status 401
+              schema:
+                type: string
+          description: The node cannot reach a quorum, or the client's address was reassigned during the request. Retry the request
+  /group/take:
+    put:
+      operationId: takeSlot
+      summary: Take one of the group's reload slots
+      responses:
+        "200":
+          description: The request has taken effect
+          headers:
+            X-Metad-RequestID:
+              description: The ID of the request in the node's log
+              schema:
+                type: string
+            X-Metad-Version:
+              description: The version of the data in the response. Errors other than 404 and 413 normally repeat the version that the request specified
+              schema:
+                type: string
+            X-Metad-Stale:
+              description: "`true` if the node could not confirm with the leader that its data is up to date"
+              schema:
+                type: string
+            X-Metad-Port:
+              description: "`metadata` if the path begins with /v1/, so that a client of the manage API can detect that it uses the wrong port"
+              schema:
+                type: string
+            X-Metad-Warning:
+              description: A JSON array with a warning message. Sent if the node does not understand the version in a long poll
+              schema:
+                type: string
+            X-Metad-Last-State:
+              description: "`true` if the node is serving its last stored state, because it has found no leader since it started"
+              schema:
+                type: string
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Membership"
+        "401":
+          content:
+            text/plain:
+              schema:
+                type: string
+          headers:
+            X-Metad-RequestID:
+              description: The ID of the request in the node's log
+              schema:
+                type: string
+            X-Metad-Version:
+              description: The version of the data in the response. Errors other than 404 and 413 normally repeat the version that the request specified
+              schema:
+                type: string
+            X-Metad-Stale:
+              description: "`true` if the node could not confirm with the leader that its data is up to date"
+              schema:
+                type: string
+            X-Metad-Port:
+              description: "`metadata` if the path begins with /v1/, so that a client of the manage API can detect that it uses the wrong port"
+              schema:
+                type: string
+            X-Metad-Warning:
+              description: A JSON array with a warning message. Sent if the node does not understand the version in a long poll
+              schema:
+                type: string
+            X-Metad-Last-State:
+              description: "`true` if the node is serving its last stored state, because it has found no leader since it started"
+              schema:
+                type: string
+            X-Metad-Error:
+              description: A machine-readable error code
+              required: true
+              schema:
+                type: string
+            X-Metad-Unregistered:
+              description: "`true` if the guest is not registered yet and should retry"
+              schema:
+                type: string
+            Retry-After:
+              description: Seconds after which a retry may succeed
+              schema:
+                type: string
+            WWW-Authenticate:
+              description: Sent with status 401
+              schema:
+                type: string
+          description: The session token is missing, has expired, or belongs to another client
+        "403":
+          content:
+            text/plain:
+              schema:
+                type: string
+          headers:
+            X-Metad-RequestID:
+              description: The ID of the request in the node's log
+              schema:
+                type: string
+            X-Metad-Version:
+              description: The version of the data in the response. Errors other than 404 and 413 normally repeat the version that the request specified
+              schema:
+                type: string
+            X-Metad-Stale:
+              description: "`true` if the node could not confirm with the leader that its data is up to date"
+              schema:
+                type: string
+            X-Metad-Port:
+              description: "`metadata` if the path begins with /v1/, so that a client of the manage API can detect that it uses the wrong port"
+              schema:
+                type: string
+            X-Metad-Warning:
+              description: A JSON array with a warning message. Sent if the node does not understand the version in a long poll
+              schema:
+                type: string
+            X-Metad-Last-State:
+              description: "`true` if the node is serving its last stored state, because it has found no leader since it started"
+              schema:
+                type: string
+            X-Metad-Error:
+              description: A machine-readable error code
+              required: true
+              schema:
+                type: string
+            X-Metad-Unregistered:
+              description: "`true` if the guest is not registered yet and should retry"
+              schema:
+                type: string
+            Retry-After:
+              description: Seconds after which a retry may succeed
+              schema:
+                type: string
+            WWW-Authenticate:
+              description: Sent with status 401
+              schema:
+                type: string
+          description: The request comes from a web page or through an unknown proxy
+        "405":
+          content:
+            text/plain:
+              schema:
+                type: string
+          headers:
+            X-Metad-RequestID:
+              description: The ID of the request in the node's log
+              schema:
+                type: string
+            X-Metad-Version:
+              description: The version of the data in the response. Errors other than 404 and 413 normally repeat the version that the request specified
+              schema:
+                type: string
+            X-Metad-Stale:
+              description: "`true` if the node could not confirm with the leader that its data is up to date"
+              schema:
+                type: string
+            X-Metad-Port:
+              description: "`metadata` if the path begins with /v1/, so that a client of the manage API can detect that it uses the wrong port"
+              schema:
+                type: string
+            X-Metad-Warning:
+              description: A JSON array with a warning message. Sent if the node does not understand the version in a long poll
+              schema:
+                type: string
+            X-Metad-Last-State:
+              description: "`true` if the node is serving its last stored state, because it has found no leader since it started"
+              schema:
+                type: string
+            X-Metad-Error:
+              description: A machine-readable error code
+              required: true
+              schema:
+                type: string
+            X-Metad-Unregistered:
+              description: "`true` if the guest is not registered yet and should retry"
+              schema:
+                type: string
+            Retry-After:
+              description: Seconds after which a retry may succeed
+              schema:
+                type: string
+            WWW-Authenticate:
+              description: Sent with status 401
+              schema:
+                type: string
+          description: The client is not a member of a group
+        "409":
+          content:
+            text/plain:
+              schema:
+                type: string
+          headers:
+            X-Metad-RequestID:
+              description: The ID of the request in the node's log
+              schema:
+                type: string
+            X-Metad-Version:
+              description: The version of the data in the response. Errors other than 404 and 413 normally repeat the version that the request specified
+              schema:
+                type: string
+            X-Metad-Stale:
+              description: "`true` if the node could not confirm with the leader that its data is up to date"
+              schema:
+                type: string
+            X-Metad-Port:
+              description: "`metadata` if the path begins with /v1/, so that a client of the manage API can detect that it uses the wrong port"
+              schema:
+                type: string
+            X-Metad-Warning:
+              description: A JSON array with a warning message. Sent if the node does not understand the version in a long poll
+              schema:
+                type: string
+            X-Metad-Last-State:
+              description: "`true` if the node is serving its last stored state, because it has found no leader since it started"
+              schema:
+                type: string
+            X-Metad-Error:
+              description: A machine-readable error code
+              required: true
+              schema:
+                type: string
+            X-Metad-Unregistered:
+              description: "`true` if the guest is not registered yet and should retry"
+              schema:
+                type: string
+            Retry-After:
+              description: Seconds after which a retry may succeed
+              schema:
+                type: string
+            WWW-Authenticate:
+              description: Sent with status 401
+              schema:
+                type: string
+          description: Other members hold all slots
+        "429":
+          content:
+            text/plain:
+              schema:
+                type: string
+          headers:
+            X-Metad-RequestID:
+              description: The ID of the request in the node's log
+              schema:
+                type: string
+            X-Metad-Version:
+              description: The version of the data in the response. Errors other than 404 and 413 normally repeat the version that the request specified
+              schema:
+                type: string
+            X-Metad-Stale:
+              description: "`true` if the node could not confirm with the leader that its data is up to date"
+              schema:
+                type: string
+            X-Metad-Port:
+              description: "`metadata` if the path begins with /v1/, so that a client of the manage API can detect that it uses the wrong port"
+              schema:
+                type: string
+            X-Metad-Warning:
+              description: A JSON array with a warning message. Sent if the node does not understand the version in a long poll
+              schema:
+                type: string
+            X-Metad-Last-State:
+              description: "`true` if the node is serving its last stored state, because it has found no leader since it started"
+              schema:
+                type: string
+            X-Metad-Error:
+              description: A machine-readable error code
+              required: true
+              schema:
+                type: string
+            X-Metad-Unregistered:
+              description: "`true` if the guest is not registered yet and should retry"
+              schema:
+                type: string
+            Retry-After:
+              description: Seconds after which a retry may succeed
+              schema:
+                type: string
+            WWW-Authenticate:
+              description: Sent with status 401
+              schema:
+                type: string
+          description: The guest has exceeded the rate limit for slots
+        "503":
+          content:
+            text/plain:
+              schema:
+                type: string
+          headers:
+            X-Metad-RequestID:
+              description: The ID of the request in the node's log
+              schema:
+                type: string
+            X-Metad-Version:
+              description: The version of the data in the response. Errors other than 404 and 413 normally repeat the version that the request specified
+              schema:
+                type: string
+            X-Metad-Stale:
+              description: "`true` if the node could not confirm with the leader that its data is up to date"
+              schema:
+                type: string
+            X-Metad-Port:
+              description: "`metadata` if the path begins with /v1/, so that a client of the manage API can detect that it uses the wrong port"
+              schema:
+                type: string
+            X-Metad-Warning:
+              description: A JSON array with a warning message. Sent if the node does not understand the version in a long poll
+              schema:
+                type: string
+            X-Metad-Last-State:
+              description: "`true` if the node is serving its last stored state, because it has found no leader since it started"
+              schema:
+                type: string
+            X-Metad-Error:
+              description: A machine-readable error code
+              required: true
+              schema:
+                type: string
+            X-Metad-Unregistered:
+              description: "`true` if the guest is not registered yet and should retry"
+              schema:
+                type: string
+            Retry-After:
+              description: Seconds after which a retry may succeed
+              schema:
+                type: string
+            WWW-Authenticate:
+              description: Sent with status 401
+              schema:
+                type: string
+          description: The node cannot reach a quorum, or the client's address was reassigned during the request. Retry the request
+  /group/release:
+    put:
+      operationId: releaseSlot
+      summary: Return the reload slot
+      parameters:
+        - name: slot
+          in: query
+          description: The `slot` of the last response
+          schema:
+            type: string
+            maxLength: 64
+      responses:
+        "200":
+          description: The request has taken effect
+          headers:
+            X-Metad-RequestID:
+              description: The ID of the request in the node's log
+              schema:
+                type: string
+            X-Metad-Version:
+              description: The version of the data in the response. Errors other than 404 and 413 normally repeat the version that the request specified
+              schema:
+                type: string
+            X-Metad-Stale:
+              description: "`true` if the node could not confirm with the leader that its data is up to date"
+              schema:
+                type: string
+            X-Metad-Port:
+              description: "`metadata` if the path begins with /v1/, so that a client of the manage API can detect that it uses the wrong port"
+              schema:
+                type: string
+            X-Metad-Warning:
+              description: A JSON array with a warning message. Sent if the node does not understand the version in a long poll
+              schema:
+                type: string
+            X-Metad-Last-State:
+              description: "`true` if the node is serving its last stored state, because it has found no leader since it started"
+              schema:
+                type: string
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Membership"
+        "400":
+          content:
+            text/plain:
+              schema:
+                type: string
+          headers:
+            X-Metad-RequestID:
+              description: The ID of the request in the node's log
+              schema:
+                type: string
+            X-Metad-Version:
+              description: The version of the data in the response. Errors other than 404 and 413 normally repeat the version that the request specified
+              schema:
+                type: string
+            X-Metad-Stale:
+              description: "`true` if the node could not confirm with the leader that its data is up to date"
+              schema:
+                type: string
+            X-Metad-Port:
+              description: "`metadata` if the path begins with /v1/, so that a client of the manage API can detect that it uses the wrong port"
+              schema:
+                type: string
+            X-Metad-Warning:
+              description: A JSON array with a warning message. Sent if the node does not understand the version in a long poll
+              schema:
+                type: string
+            X-Metad-Last-State:
+              description: "`true` if the node is serving its last stored state, because it has found no leader since it started"
+              schema:
+                type: string
+            X-Metad-Error:
+              description: A machine-readable error code
+              required: true
+              schema:
+                type: string
+            X-Metad-Unregistered:
+              description: "`true` if the guest is not registered yet and should retry"
+              schema:
+                type: string
+            Retry-After:
+              description: Seconds after which a retry may succeed
+              schema:
+                type: string
+            WWW-Authenticate:
+              description: Sent with status 401
+              schema:
+                type: string
+          description: The parameter `slot` is invalid
+        "401":
+          content:
+            text/plain:
+              schema:
+                type: string
+          headers:
+            X-Metad-RequestID:
+              description: The ID of the request in the node's log
+              schema:
+                type: string
+            X-Metad-Version:
+              description: The version of the data in the response. Errors other than 404 and 413 normally repeat the version that the request specified
+              schema:
+                type: string
+            X-Metad-Stale:
+              description: "`true` if the node could not confirm with the leader that its data is up to date"
+              schema:
+                type: string
+            X-Metad-Port:
+              description: "`metadata` if the path begins with /v1/, so that a client of the manage API can detect that it uses the wrong port"
+              schema:
+                type: string
+            X-Metad-Warning:
+              description: A JSON array with a warning message. Sent if the node does not understand the version in a long poll
+              schema:
+                type: string
+            X-Metad-Last-State:
+              description: "`true` if the node is serving its last stored state, because it has found no leader since it started"
+              schema:
+                type: string
+            X-Metad-Error:
+              description: A machine-readable error code
+              required: true
+              schema:
+                type: string
+            X-Metad-Unregistered:
+              description: "`true` if the guest is not registered yet and should retry"
+              schema:
+                type: string
+            Retry-After:
+              description: Seconds after which a retry may succeed
+              schema:
+                type: string
+            WWW-Authenticate:
+              description: Sent with status 401
+              schema:
+                type: string
+          description: The session token is missing, has expired, or belongs to another client
+        "403":
+          content:
+            text/plain:
+              schema:
+                type: string
+          headers:
+            X-Metad-RequestID:
+              description: The ID of the request in the node's log
+              schema:
+                type: string
+            X-Metad-Version:
+              description: The version of the data in the response. Errors other than 404 and 413 normally repeat the version that the request specified
+              schema:
+                type: string
+            X-Metad-Stale:
+              description: "`true` if the node could not confirm with the leader that its data is up to date"
+              schema:
+                type: string
+            X-Metad-Port:
+              description: "`metadata` if the path begins with /v1/, so that a client of the manage API can detect that it uses the wrong port"
+              schema:
+                type: string
+            X-Metad-Warning:
+              description: A JSON array with a warning message. Sent if the node does not understand the version in a long poll
+              schema:
+                type: string
+            X-Metad-Last-State:
+              description: "`true` if the node is serving its last stored state, because it has found no leader since it started"
+              schema:
+                type: string
+            X-Metad-Error:
+              description: A machine-readable error code
+              required: true
+              schema:
+                type: string
+            X-Metad-Unregistered:
+              description: "`true` if the guest is not registered yet and should retry"
+              schema:
+                type: string
+            Retry-After:
+              description: Seconds after which a retry may succeed
+              schema:
+                type: string
+            WWW-Authenticate:
+              description: Sent with status 401
+              schema:
+                type: string
+          description: The request comes from a web page or through an unknown proxy
+        "405":
+          content:
+            text/plain:
+              schema:
+                type: string
+          headers:
+            X-Metad-RequestID:
+              description: The ID of the request in the node's log
+              schema:
+                type: string
+            X-Metad-Version:
+              description: The version of the data in the response. Errors other than 404 and 413 normally repeat the version that the request specified
+              schema:
+                type: string
+            X-Metad-Stale:
+              description: "`true` if the node could not confirm with the leader that its data is up to date"
+              schema:
+                type: string
+            X-Metad-Port:
+              description: "`metadata` if the path begins with /v1/, so that a client of the manage API can detect that it uses the wrong port"
+              schema:
+                type: string
+            X-Metad-Warning:
+              description: A JSON array with a warning message. Sent if the node does not understand the version in a long poll
+              schema:
+                type: string
+            X-Metad-Last-State:
+              description: "`true` if the node is serving its last stored state, because it has found no leader since it started"
+              schema:
+                type: string
+            X-Metad-Error:
+              description: A machine-readable error code
+              required: true
+              schema:
+                type: string
+            X-Metad-Unregistered:
+              description: "`true` if the guest is not registered yet and should retry"
+              schema:
+                type: string
+            Retry-After:
+              description: Seconds after which a retry may succeed
+              schema:
+                type: string
+            WWW-Authenticate:
+              description: Sent with status 401
+              schema:
+                type: string
+          description: The client is not a member of a group
+        "429":
+          content:
+            text/plain:
+              schema:
+                type: string
+          headers:
+            X-Metad-RequestID:
+              description: The ID of the request in the node's log
+              schema:
+                type: string
+            X-Metad-Version:
+              description: The version of the data in the response. Errors other than 404 and 413 normally repeat the version that the request specified
+              schema:
+                type: string
+            X-Metad-Stale:
+              description: "`true` if the node could not confirm with the leader that its data is up to date"
+              schema:
+                type: string
+            X-Metad-Port:
+              description: "`metadata` if the path begins with /v1/, so that a client of the manage API can detect that it uses the wrong port"
+              schema:
+                type: string
+            X-Metad-Warning:
+              description: A JSON array with a warning message. Sent if the node does not understand the version in a long poll
+              schema:
+                type: string
+            X-Metad-Last-State:
+              description: "`true` if the node is serving its last stored state, because it has found no leader since it started"
+              schema:
+                type: string
+            X-Metad-Error:
+              description: A machine-readable error code
+              required: true
+              schema:
+                type: string
+            X-Metad-Unregistered:
+              description: "`true` if the guest is not registered yet and should retry"
+              schema:
+                type: string
+            Retry-After:
+              description: Seconds after which a retry may succeed
+              schema:
+                type: string
+            WWW-Authenticate:
+              description: Sent with status 401
+              schema:
+                type: string
+          description: The guest has exceeded the rate limit for slots
         "503":
           content:
             text/plain:

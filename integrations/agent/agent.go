@@ -20,6 +20,7 @@ import (
 	"slices"
 	"time"
 
+	"metad/integrations/agent/command"
 	"metad/integrations/agent/config"
 	"metad/integrations/agent/state"
 	"metad/integrations/client"
@@ -72,6 +73,9 @@ type Agent struct {
 	// The claims for the last outcome. They stay in effect while the next version is being applied.
 	claims        claims
 	pendingClaims *pendingClaims
+
+	presence *presence
+	pacing   pacing
 }
 
 // timing holds the agent's delays. Tests shorten them.
@@ -107,7 +111,12 @@ func New(settings config.Settings, nodes *client.Client, log *slog.Logger, out i
 		ended:        make(chan endedReload),
 		drafts:       map[*target]*draft{},
 		checked:      make(chan *draft),
+		presence:     &presence{settings: settings, member: nodes.Member(), log: log, seenSlots: make(chan string, 1)},
+		pacing:       pacing{markers: state.Pacing(settings.StateDir), ended: make(chan func(), 1)},
 	}
+	// An agent that a command of another agent has started works within the slot of that agent.
+	a.pacing.isOn = settings.Group && !settings.DryRun && !command.IsNested()
+	a.pacing.isHeld = a.pacing.isOn && a.pacing.markers.Has(slotMarker)
 	folder, err := config.LoadFolder(settings)
 	if err != nil {
 		return nil, err

@@ -33,6 +33,7 @@ func (a *Agent) apply(ctx context.Context) {
 			break
 		}
 	}
+	a.pace(ctx)
 	a.updateClaims()
 }
 
@@ -42,9 +43,10 @@ func (a *Agent) handleSIGHUP() {
 }
 
 // updateFiles handles the due targets in order, and queues their reloads. A target stays due while another agent process has
-// locked it, or while its reload or a slow check is running.
+// locked it, while its reload or a slow check is running, or while it waits for a slot.
 func (a *Agent) updateFiles(ctx context.Context) {
 	a.locks.forgetConflicts()
+	a.pacing.awaitsSettling = false
 	if !a.hasDueTask() && !a.hasOutsideWrites() {
 		return
 	}
@@ -96,7 +98,7 @@ func (a *Agent) updateDueTargets(ctx context.Context, isFresh *bool) (again bool
 			a.readAgain(ctx)
 			*isFresh = true
 			return true
-		case t.prepare(ctx, change):
+		case t.prepare(ctx, change) && !a.holdsBack(t, change):
 			failure := t.replace(change)
 			t.finish(failure)
 			again = (failure == nil && a.markDependents(t)) || again

@@ -42,7 +42,7 @@ func (a *Agent) updateClaims() {
 	}
 	if a.isSettled() {
 		a.claims, a.pendingClaims = outcome, nil
-	} else if isApplied && a.pendingClaims == nil {
+	} else if isApplied && a.pendingClaims == nil && !a.pacing.isHeld {
 		a.pendingClaims = &pendingClaims{outcome, slices.DeleteFunc(slices.Clone(a.reloads), func(r *reload) bool { return !r.isActive() })}
 	}
 }

@@ -10,12 +10,14 @@ import (
 )
 
 // draft is the new content of a target, staged in a hidden file beside the destination, where check_cmd can validate it. It
-// outlives a call of Agent.updateFiles only if that check is slow.
+// outlives a call of Agent.updateFiles only if that check is slow, or if it waits; see pacing.go.
 type draft struct {
 	file
 	staged string
 	// Agent.progress at the start of the check.
 	progress int
+	// Whether it has passed its check, and waits for changes to settle or for a slot.
+	isWaiting bool
 	// While this is true, only the check's goroutine may use the fields below.
 	isRunning bool
 	failure   *failure

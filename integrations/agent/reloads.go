@@ -123,7 +123,7 @@ func (a *Agent) queueReloads() {
 			continue
 		}
 		if slices.ContainsFunc(r.targets, func(t *target) bool { return a.drafts[t] != nil }) {
-			// One of its files is still being checked. The command must not run with only some of its files replaced.
+			// One of its files is still being checked, or waits for a slot. The command must not run with only some of its files replaced.
 			r.release()
 			r.isDue = true
 		} else if a.replacedTargets(r) == nil {
@@ -236,6 +236,7 @@ func (a *Agent) start(ctx context.Context, r *reload) {
 		}
 	}
 	r.startedAt, r.isDue = time.Now(), false
+	a.noteReloadStart()
 	go func() {
 		done := make(chan struct{})
 		go a.logWhileRunning(ended.dests[0], done)
@@ -273,6 +274,7 @@ func (a *Agent) endReload(ended endedReload) {
 		return
 	}
 	defer r.release()
+	a.noteReloadEnd(ended.err)
 	if ended.err == nil || !ended.isStopping {
 		a.takeStarted(r)
 	}

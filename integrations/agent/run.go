@@ -30,6 +30,9 @@ func (a *Agent) Run(ctx context.Context, hangups <-chan os.Signal) error {
 	a.hangups = hangups
 	// Remove staged copies before the first request, because the nodes may be unreachable for a long time.
 	a.cleanUpAtStart()
+	if a.pacing.isOn && !a.settings.Once {
+		defer a.presence.start(ctx)()
+	}
 	switch {
 	case a.settings.Once:
 		return a.runOnce(ctx)
@@ -83,7 +86,7 @@ func (a *Agent) runOnce(ctx context.Context) error {
 func (a *Agent) settleOnce(ctx context.Context, isNested bool) {
 	timeout := a.settings.RetryFor + a.settings.CommandWait()
 	for a.apply(ctx); !a.isSettled() && ctx.Err() == nil; a.apply(ctx) {
-		if slices.ContainsFunc(a.reloads, (*reload).isActive) || len(a.drafts) > 0 {
+		if slices.ContainsFunc(a.reloads, (*reload).isActive) || len(a.drafts) > 0 || a.pacing.isWorking {
 			a.wait(ctx, nil)
 			continue
 		}
@@ -192,7 +195,10 @@ func (a *Agent) waitUntil(ctx context.Context, until time.Time) {
 // wait returns when `done` is closed, or at the next event that gives the agent work. It must not touch the sources, which the
 // long polls use at the same time.
 func (a *Agent) wait(ctx context.Context, done <-chan struct{}) {
-	var nextReload, lockPoll <-chan time.Time
+	var nextReload, lockPoll, settled <-chan time.Time
+	if a.pacing.awaitsSettling {
+		settled = time.After(time.Until(a.settlesAt()))
+	}
 	if a.isWaitingForReload {
 		nextReload = time.After(time.Until(a.nextReloadAt()))
 	}
@@ -209,8 +215,14 @@ func (a *Agent) wait(ctx context.Context, done <-chan struct{}) {
 			a.endReload(ended)
 		case d := <-a.checked:
 			d.isRunning = false
+		case finish := <-a.pacing.ended:
+			finish()
+		case slot := <-a.presence.seenSlots:
+			a.releaseAbandoned(ctx, slot)
+			continue
 		case <-a.hangups:
 			a.handleSIGHUP()
+		case <-settled:
 		case <-nextReload:
 		case <-done:
 		case <-ctx.Done():

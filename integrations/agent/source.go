@@ -142,6 +142,7 @@ func (a *Agent) handleSourceUpdates() (hasUpdate bool) {
 		}
 		if s.hasChanged {
 			a.recordRegistration(s.state.Access)
+			a.noteChange()
 		}
 		hasUpdate = hasUpdate || s.hasUpdate()
 		s.hasChanged, s.hasRecovered, s.hasVersionDropped = false, false, false

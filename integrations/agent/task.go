@@ -74,7 +74,7 @@ func (a *Agent) logFailure(t *task, attributes ...any) {
 
 // tasks returns all tasks except the reloads that are queued or running.
 func (a *Agent) tasks() []*task {
-	tasks := []*task{&a.loading}
+	tasks := []*task{&a.loading, &a.pacing.task}
 	for _, t := range a.targets {
 		tasks = append(tasks, &t.task)
 	}
@@ -87,7 +87,8 @@ func (a *Agent) tasks() []*task {
 }
 
 func (a *Agent) hasDueTask() bool {
-	return len(a.locks.conflicts) > 0 || len(a.drafts) > 0 || slices.ContainsFunc(a.tasks(), func(t *task) bool { return t.isDue })
+	return len(a.locks.conflicts) > 0 || len(a.drafts) > 0 || a.pacing.isBusy() ||
+		slices.ContainsFunc(a.tasks(), func(t *task) bool { return t.isDue })
 }
 
 // isSettled tells whether the agent has finished all work for the metadata that it has read.

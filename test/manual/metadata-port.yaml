@@ -70,6 +70,18 @@ components:
         cursor: { type: string, description: The `base` for the next request }
         base: { type: string, description: The cursor of the copy to which the patch applies }
         patch: { $ref: "#/components/schemas/Patch" }
+    Membership:
+      description: The client's place in its group
+      type: object
+      required: [group, interval, slot]
+      properties:
+        group: { type: string }
+        interval: { type: number, description: The seconds after which the member must report again }
+        slot:
+          description: The reload slot that the member holds
+          anyOf:
+            - type: string
+            - type: "null"
     NotFound:
       type: object
       required: [code, message, type]
@@ -295,6 +307,24 @@ components:
                 - $ref: "#/components/schemas/PatchEnvelope"
       "425": *unregistered
 
+    groupResponses: &groupResponses
+      "200":
+        description: The request has taken effect
+        headers: *headers
+        content:
+          application/json:
+            schema:
+              $ref: "#/components/schemas/Membership"
+      "401": *needsSession
+      "403": *forwarded
+      "405":
+        <<: *error
+        description: The client is not a member of a group
+      "503": *noQuorum
+    tooManySlotRequests: &tooManySlotRequests
+      <<: *error
+      description: The guest has exceeded the rate limit for slots
+
     reportResponses: &reportResponses
       "200":
         description: The report has been stored. Sending the same report again also succeeds
@@ -455,6 +485,45 @@ paths:
           <<: *error
           description: The guest has exceeded the rate limit for identity tokens
         "503": *noQuorum
+
+  /group/up:
+    put:
+      operationId: reportUp
+      summary: Report that this member of a group works
+      responses: *groupResponses
+
+  /group/down:
+    put:
+      operationId: reportDown
+      summary: Report that this member of a group does not work
+      responses: *groupResponses
+
+  /group/take:
+    put:
+      operationId: takeSlot
+      summary: Take one of the group's reload slots
+      responses:
+        <<: *groupResponses
+        "409":
+          <<: *error
+          description: Other members hold all slots
+        "429": *tooManySlotRequests
+
+  /group/release:
+    put:
+      operationId: releaseSlot
+      summary: Return the reload slot
+      parameters:
+        - name: slot
+          in: query
+          description: The `slot` of the last response
+          schema: { type: string, maxLength: 64 }
+      responses:
+        <<: *groupResponses
+        "400":
+          <<: *error
+          description: The parameter `slot` is invalid
+        "429": *tooManySlotRequests
 
   /phone-home:
     post:

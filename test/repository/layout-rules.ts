@@ -30,7 +30,7 @@ export const LAYERS: Readonly<Record<string, readonly string[]>> = {
     ...['records', 'peer-queries', 'exposures', 'ranges', 'networks', 'callers'],
     ...['sessions', 'identity', 'isolation', 'request-log', 'boot-files', 'grants', 'history'],
     ...['gateways', 'delivery', 'hosts', 'enrollment', 'profiles'],
-    ...['batches', 'reports', 'explain', 'network-settings', 'write-review'],
+    ...['batches', 'reports', 'groups', 'explain', 'network-settings', 'write-review'],
   ],
   [CLUSTER_API]: [
     ...['process', 'user-input', 'backup-streams', 'certificates', 'invitations', 'config', 'tls'],

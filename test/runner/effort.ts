@@ -34,8 +34,13 @@ export const SHORT_PASS = {
     'test/faults/lagging-learner.test.ts',
     'test/faults/narrow-links.test.ts',
   ],
-  /** Not run, because `read-flood` or `connection.names` is of the same kind. */
-  represented: ['test/e2e/failures/write-flood.test.ts', 'test/e2e/learners/one-name.test.ts'],
+  /** Not run, because `read-flood`, `connection.names` or `agent/groups` is of the same kind. */
+  represented: [
+    'test/e2e/examples/app-cluster.web.test.ts',
+    'test/e2e/failures/write-flood.test.ts',
+    'test/e2e/learners/one-name.test.ts',
+    'test/faults/groups/groups.test.ts',
+  ],
 };
 
 /** The number of faults in the kill loop, the wait checker and the leader kills. `npm run faults` sets it. */

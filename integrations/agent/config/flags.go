@@ -87,5 +87,11 @@ func (s *Settings) flags(file *string, nodes *[]string) *flag.FlagSet {
 	flags.IntVar(&s.IntervalSeconds, "interval", s.IntervalSeconds, "Polling interval in `seconds`, used if neither -watch nor -once is set")
 	flags.DurationVar(&s.CommandTimeout, "command-timeout", s.CommandTimeout, "Time limit of each check_cmd and reload_cmd (default 1m for check_cmd, and no limit for reload_cmd)")
 	flags.DurationVar(&s.RetryFor, "retry-for", s.RetryFor, "How long -once keeps retrying while metadata is unavailable")
+	toggle(&s.Group, "group", "Report this machine's presence to its group, and take a slot before each reload")
+	text(&s.HealthCmd, "health-cmd", "With -group: a shell `command` that succeeds while the service works")
+	flags.DurationVar(&s.HealthInterval, "health-interval", s.HealthInterval, "Time between two runs of -health-cmd")
+	flags.DurationVar(&s.HealthDelay, "health-delay", s.HealthDelay, "How long after a reload -health-cmd may still see the old configuration")
+	flags.DurationVar(&s.HealthGrace, "health-grace", s.HealthGrace, "How long -health-cmd may fail after a reload")
+	flags.DurationVar(&s.Settle, "settle", s.Settle, "With -watch: reload only when the metadata has not changed for this long")
 	return flags
 }

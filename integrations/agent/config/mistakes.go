@@ -15,7 +15,7 @@ var optionalSettings = []string{"src", "prefix", "keys", "mode", "uid", "gid", "
 // The settings of confd.toml that decide which files get which data, and when.
 var decisiveSettings = []string{
 	"nodes", "scheme", "client_cakeys", "client_cert", "client_key", "confdir", "prefix", "watch", "interval", "onetime", "noop",
-	"sync-only", "state-dir", "command-timeout",
+	"sync-only", "state-dir", "command-timeout", "health-cmd",
 }
 
 // plainSpelling removes separators, and replaces the words that other tools use for the same settings.

@@ -43,6 +43,13 @@ type Settings struct {
 	CommandTimeout time.Duration `toml:"command-timeout"`
 	RetryFor       time.Duration `toml:"retry-for"`
 
+	Group          bool          `toml:"group"`
+	HealthCmd      string        `toml:"health-cmd"`
+	HealthInterval time.Duration `toml:"health-interval"`
+	HealthDelay    time.Duration `toml:"health-delay"`
+	HealthGrace    time.Duration `toml:"health-grace"`
+	Settle         time.Duration `toml:"settle"`
+
 	PrintVersion bool `toml:"-"`
 	// Unknown settings in confd.toml that resemble no real one. Like confd, the agent ignores them.
 	Ignored []string `toml:"-"`
@@ -57,6 +64,9 @@ func defaults() Settings {
 		LogLevel:        "info",
 		StateDir:        "/var/lib/metad-agent",
 		RetryFor:        time.Minute,
+		HealthInterval:  time.Second,
+		HealthDelay:     time.Second,
+		HealthGrace:     10 * time.Second,
 	}
 }
 
@@ -108,6 +118,18 @@ func (s Settings) check() error {
 		return fmt.Errorf("command-timeout: %s is too short; pass a duration like 60s", s.CommandTimeout)
 	case s.RetryFor < 0:
 		return fmt.Errorf("retry-for: %s is negative; pass a duration like 60s", s.RetryFor)
+	case s.HealthCmd != "" && !s.Group:
+		return errors.New("health-cmd has no effect without -group; pass both")
+	case s.HealthInterval < 100*time.Millisecond || s.HealthInterval > time.Hour:
+		return fmt.Errorf("health-interval: %s is out of range; pass 100ms to 1h", s.HealthInterval)
+	case s.HealthDelay < 0 || s.HealthDelay > time.Hour:
+		return fmt.Errorf("health-delay: %s is out of range; pass 0s to 1h", s.HealthDelay)
+	case s.HealthGrace < 0 || s.HealthGrace > time.Hour:
+		return fmt.Errorf("health-grace: %s is out of range; pass 0s to 1h", s.HealthGrace)
+	case s.Settle != 0 && (s.Settle < time.Millisecond || s.Settle > time.Hour):
+		return fmt.Errorf("settle: %s is out of range; pass 1ms to 1h, or 0s", s.Settle)
+	case s.Settle != 0 && !s.Watch:
+		return errors.New("settle has no effect without -watch; pass both")
 	}
 	return nil
 }

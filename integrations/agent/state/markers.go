@@ -39,6 +39,11 @@ func Staged(folder string) *Markers {
 	return &Markers{folder, "staged-", false, map[string]bool{}}
 }
 
+// Pacing has names instead of destinations: what the agent must remember about its reload slot.
+func Pacing(folder string) *Markers {
+	return &Markers{folder, "pacing-", true, map[string]bool{}}
+}
+
 // Has also sees the changes of other agent processes.
 func (m *Markers) Has(dest string) bool {
 	if has, isUnsaved := m.unsaved[dest]; isUnsaved {

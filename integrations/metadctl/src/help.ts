@@ -18,6 +18,7 @@ const SUMMARIES: Readonly<Record<string, string>> = {
   erase: 'Permanently erase old values, such as a leaked secret',
   host: 'Manage the registered machines that read metadata',
   profile: 'Manage the cloud-init files and data that hosts share',
+  group: 'Show which members of a group are present or reloading',
   exposure: 'Manage which machines see data of other tenants',
   explain: 'Show which paths a host can read, and why',
   readers: 'List who can read a path',

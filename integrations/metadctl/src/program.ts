@@ -27,6 +27,7 @@ import { gatewayCommand } from './gateways/gateway.ts';
 import { HELP } from './help.ts';
 import { explainCommand } from './hosts/explain.ts';
 import { exposureCommand } from './hosts/exposure.ts';
+import { groupCommand } from './hosts/group.ts';
 import { hostCommand } from './hosts/host-command.ts';
 import { identityCommand } from './identity/identity.ts';
 import { importCommand } from './imports/import-command.ts';
@@ -42,6 +43,7 @@ const GROUPS: Readonly<Record<string, Readonly<Record<string, (options: ProgramO
   'Hosts:': {
     host: hostCommand,
     profile: profileCommand,
+    group: groupCommand,
     exposure: exposureCommand,
     explain: explainCommand,
   },

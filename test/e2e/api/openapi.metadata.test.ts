@@ -28,6 +28,7 @@ const IDENTITY = 'POST /identity/token';
 const PHONE_HOME = 'POST /phone-home';
 const GET_PASSWORD = 'GET /openstack/{version}/password';
 const POST_PASSWORD = 'POST /openstack/{version}/password';
+const GROUP_REQUESTS = ['up', 'down', 'take', 'release'].map((action) => `PUT /group/${action}`);
 
 type Options = Partial<Request>;
 
@@ -214,6 +215,22 @@ test('reports', LINUX_ONLY, async () => {
   await expectRateLimit(POST_PASSWORD, PASSWORD);
 });
 
+test('groups', LINUX_ONLY, async () => {
+  const [take, release, other] = ['PUT /group/take', 'PUT /group/release', '127.0.0.5'];
+  await addHost('other', other);
+  await put('/v1/data/_metad/groups/shop', { hosts: ['web', 'other', 'late'], presence: '/live', slots: 1 });
+  for (const name of GROUP_REQUESTS) {
+    await waitUntil(async () => (await ask(name)).status === 200, 'the coordinator');
+    await expectStatus(name, 200);
+    await expectStatus(name, 401, { from: WITH_SESSION });
+    await expectStatus(name, 403, { headers: { Origin: ORIGIN } });
+    await expectStatus(name, 405, { from: UNKNOWN });
+  }
+  await expectStatus(take, 409, { from: other });
+  await expectStatus(release, 400, { path: '/group/release?slot=a.b' });
+  for (const name of [release, take]) await expectRateLimit(name, {});
+});
+
 // `GET /{path}` describes every read. Other methods work only at fixed paths, which the sources must name.
 test('no path in the sources takes a method that is not described', async () => {
   const sources = sourcesIn(readFiles(ROOT), 'metad-api');
@@ -247,6 +264,7 @@ test('requests that need a quorum', LINUX_ONLY, async () => {
     expectStatus(PHONE_HOME, 503, { body: 'instance_id=i-late', from }),
     expectStatus(POST_PASSWORD, 503, { ...PASSWORD, from }),
     expectStatus(GET_PASSWORD, 503, { path: PASSWORD.path, from }),
+    ...GROUP_REQUESTS.map((name) => expectStatus(name, 503, { from })),
   ]);
 });
 

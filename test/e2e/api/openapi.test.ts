@@ -79,6 +79,9 @@ const EXAMPLES: Readonly<Record<'manage' | 'cluster', Readonly<Record<string, re
     'DELETE /v1/ranges/{name}': [{ at: '10.0.8.0/24@red' }],
     'POST /v1/batch': [
       { body: { do: [{ put: '/v1/data/x', value: '1' }] } },
+      {
+        body: { do: [{ put: '/v1/data/_metad/groups/shop', value: { hosts: ['web'], presence: '/live' } }] },
+      },
       { body: { do: [] }, status: 400 },
     ],
     'GET /v1/names': [{ at: '?limit=1' }],
@@ -163,6 +166,9 @@ const EXAMPLES: Readonly<Record<'manage' | 'cluster', Readonly<Record<string, re
       { at: 'base/files/user-data/sha256/2d711642b726b04401627ca9fbac32f5c8530fb1903cc4db02258717921a4881' },
     ],
     'DELETE /v1/profiles/{name}': [{ at: 'base?data=true' }],
+    'GET /v1/groups': [{}],
+    'GET /v1/group-members': [{ at: '?group=shop' }, { at: '?group=other', status: 404 }],
+    'DELETE /v1/slots/{name}': [{ at: 'web' }, { at: 'db', status: 404 }],
     'GET /v1/reports': [{}],
     'GET /v1/reports/{name}': [{ at: 'web' }, { at: 'db', status: 404 }],
     'DELETE /v1/reports/{name}': [{ at: 'web' }],

@@ -45,6 +45,7 @@ test('the metadata port takes only requests for tokens, and the reports of a gue
   expect(writesIn(parse(read('docs/openapi/metadata.yaml')))).toEqual([
     'PUT /latest/api/token',
     'POST /identity/token',
+    ...['up', 'down', 'take', 'release'].map((action) => `PUT /group/${action}`),
     'POST /phone-home',
     'POST /openstack/{version}/password',
   ]);

@@ -130,6 +130,7 @@ const STORIES: Readonly<Record<string, () => Story | Promise<Story>>> = {
     before: [MONITOR, EXPOSURE],
   }),
   'DELETE /v1/reports/{name}': () => ({ before: [HOST], write: ['DELETE /v1/reports/web'], reversal: [] }),
+  'DELETE /v1/slots/{name}': () => ({ before: [HOST], write: ['DELETE /v1/slots/web'], reversal: [] }),
   'POST /v1/batch': () => ({
     write: ['POST /v1/batch', { do: [{ put: '/v1/data/c', value: '1' }] }],
     reversal: [['DELETE /v1/data/c']],

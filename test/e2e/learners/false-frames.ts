@@ -178,6 +178,8 @@ export function otherFramesOf(
     cancel: [{ type: 'cancel', id: HUGE }],
     tokenCall: [{ type: 'tokenCall', id: 1, request }],
     tokenAnswer: [{ type: 'tokenAnswer', id: 1, outcome: { type: 'ok', value: 'a.b.c' } }],
+    groupCall: [{ type: 'groupCall', id: 1, request: { node: 1, text: '{"kind":"take"}' } }],
+    groupAnswer: [{ type: 'groupAnswer', id: HUGE, outcome: { status: 'done', token: 't' } }],
     statusCall: [{ type: 'statusCall', id: 1 }],
     statusAnswer: [{ type: 'statusAnswer', id: HUGE, text: '{' }],
     peerQueryCall: [

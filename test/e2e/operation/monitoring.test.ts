@@ -47,6 +47,8 @@ test.each([ALERTS, 'examples/monitoring/grafana-dashboard.json', 'docs/operation
 
 // `vitest -u` updates the file.
 test('docs/metrics.md lists the metrics of a node', async () => {
+  // A cluster without groups has no metric for them.
+  await cluster.client().data.merge('/_metad/groups/shop', { slots: 1 });
   const own = (await metrics()).filter(({ name }) => name.startsWith('metad_'));
   own.sort((a, b) => (a.name < b.name ? -1 : 1));
   const rows = own.map(({ name, type, help }) => `| \`${name}\` | ${type} | ${help} |`);

@@ -29,6 +29,10 @@ const STATES: Readonly<Record<AppliedState, { readonly tone: Tone; readonly mean
   },
   unknown: { tone: 'accent', meaning: 'The requests of these hosts may be missing from the request logs' },
   idle: { tone: 'plain', meaning: 'These hosts have not requested any of the changed values' },
+  absent: {
+    tone: 'plain',
+    meaning: 'These hosts are absent from their group, so the rollout does not wait for them',
+  },
 };
 const ORDER = Object.keys(STATES) as AppliedState[];
 /**

@@ -50,7 +50,7 @@ export function inviteCommand(): Command {
     )
     .option(
       '--reports',
-      'Allow nodes that have joined with this invitation to forward the SSH host keys and passwords that VMs post after booting',
+      'Allow nodes that have joined with this invitation to forward the SSH host keys and passwords that VMs post after booting, and their presence and reload slots',
     )
     .option(
       '--tokens',

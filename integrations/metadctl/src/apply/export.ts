@@ -10,6 +10,7 @@ import {
   writeDurably,
 } from '@metad/kv-store/internal';
 import { BOOT_FILES, bootPathOf } from '@metad/kv-store/internal/vm/host-model';
+import { presentSince } from '@metad/metad-api/internal/vm';
 import { formatYaml } from '../../../operator-shared/src/files/format-yaml.ts';
 import { parseTree } from '../../../operator-shared/src/files/parse-tree.ts';
 import { plural, printable } from '../../../operator-shared/src/text.ts';
@@ -63,7 +64,9 @@ export async function exportTo(folder: string, flags: ExportFlags, session: Mana
     },
     session,
   );
-  const permanent = new Map([...all.values].filter(([path]) => !all.leased.has(path)));
+  const permanent = new Map(
+    [...all.values].filter(([path, value]) => !all.leased.has(path) && presentSince(value) === null),
+  );
   const { actual, omitted } = protectLeftovers(
     withoutEnrolled({ ...all, values: permanent }),
     await readLeftovers(session),

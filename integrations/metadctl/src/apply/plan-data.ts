@@ -1,5 +1,6 @@
 import { isAtOrBelow, parentOf, ROOT } from '@metad/kv-store/internal';
 import type { BatchCondition, HiddenValues } from '@metad/metad-api/client';
+import { presentSince } from '@metad/metad-api/internal/vm';
 import { type Difference, dataDifference } from '../../../operator-shared/src/differences.ts';
 import { branchesAbove } from '../../../operator-shared/src/files/tree.ts';
 import { findUncovered, type Uncovered } from '../../../operator-shared/src/hidden-values.ts';
@@ -92,7 +93,7 @@ export async function planData(
  * - an error in any other case where the files have a value above it, because it would hide that value;
  * - kept otherwise.
  *
- * Lists and `--prune` remove no excluded value, and none of the hosts in `spared`.
+ * Lists and `--prune` remove no excluded value, no presence of a member, and none of the hosts in `spared`.
  */
 function compare(
   desired: DesiredState,
@@ -112,7 +113,9 @@ function compare(
   const isExcluded = matcherOf(desired.exclude);
   for (const [path, from] of actual.values) {
     const { valuePath, hasList } = values.has(path) ? NOTHING_ABOVE : findAbove(path, desired);
-    const isRemovable = !values.has(path) && !isExcluded(path) && !spared.has(possiblyEnrolledOwner(path));
+    const isSpared =
+      isExcluded(path) || spared.has(possiblyEnrolledOwner(path)) || presentSince(from) !== null;
+    const isRemovable = !values.has(path) && !isSpared;
     const isPruned = isRemovable && prune.some((root) => isAtOrBelow(path, root));
     const isReplaced =
       branches.has(path) || (isRemovable && (hasList || lists.has(path))) || (isPruned && valuePath !== null);
@@ -197,7 +200,7 @@ function findAbove(
 function branchInTheWay({ locations }: DesiredState, path: string, isRemovable: boolean): CommandError {
   const advice = isRemovable
     ? `delete them, or use metadctl apply with --prune ${path}`
-    : '--prune cannot remove them, because some are excluded or belong to an enrolled (automatically registered) host';
+    : '--prune cannot remove them, because some are excluded, show the presence of a group, or belong to an enrolled (automatically registered) host';
   return conflict(
     locations.locate(path, `${path} has values below it, so it can't have a value itself; ${advice}`),
   );

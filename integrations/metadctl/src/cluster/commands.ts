@@ -103,7 +103,7 @@ export function clusterCommand(options: ProgramOptions): Command {
     )
     .option(
       '--reports',
-      'Allow the learner to forward the SSH host keys and passwords that VMs post after booting',
+      'Allow the learner to forward the SSH host keys and passwords that VMs post after booting, and their presence and reload slots',
     )
     .option('--tokens', "Allow the learner to forward VMs' requests for identity tokens (JWTs)")
     .option('--force', 'Add the learner even if a voter previously used the same address')

@@ -56,8 +56,8 @@ export function checkGate(rollout: Rollout<AppliedState>, flags: GateFlags): Gat
 
 /** Counts the hosts that the version concerns, without those that `--ignore-failing` leaves out. */
 export function countHosts(rollout: Rollout<AppliedState>, flags: GateFlags): number {
-  const { applied = 0, failed = 0, delivered, behind, idle, unknown } = rollout.counts;
-  return applied + failed + delivered + behind + idle + unknown - countIgnored(rollout, flags);
+  const { applied = 0, failed = 0, delivered, behind, idle, unknown, absent = 0 } = rollout.counts;
+  return applied + failed + delivered + behind + idle + unknown + absent - countIgnored(rollout, flags);
 }
 
 function countIgnored({ failingBefore = 0 }: Rollout<AppliedState>, flags: GateFlags): number {

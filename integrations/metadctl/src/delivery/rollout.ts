@@ -22,7 +22,14 @@ interface RolloutFlags extends GateFlags {
 
 /** The states that come from a claim. */
 const CLAIMED_STATES: readonly AppliedState[] = ['applied', 'failed'];
-const STATES: readonly AppliedState[] = [...CLAIMED_STATES, 'delivered', 'behind', 'idle', 'unknown'];
+const STATES: readonly AppliedState[] = [
+  ...CLAIMED_STATES,
+  'delivered',
+  'behind',
+  'idle',
+  'unknown',
+  'absent',
+];
 const MAX_NAMED_FAILURES = 3;
 const LIMITS = { standard: 100, max: 1000 };
 const ACTIVE_MS = { min: 1000, max: 365 * 86_400_000 };
@@ -40,7 +47,8 @@ A host is delivered if it was sent the changed values, behind if it asks for
 them and was not sent them, and idle if it has never asked for them. It is
 unknown if its requests may be missing from the request log, because a node has
 restarted, has reached a limit of that log, or does not respond. With --active,
-it is also unknown if its gateway is down.
+it is also unknown if its gateway is down. An absent member of a group is
+listed, but not waited for.
 
 With --wait, the exit code is 0 when no host is behind or unknown, and 1 if
 some still are after the time limit. It is 1 at once if a later version has
@@ -101,8 +109,8 @@ export function rolloutCommand(): Command {
     )
     .option(
       '--state <states>',
-      'List the hosts in these states, separated by commas: delivered, behind, idle or unknown, and with --applied also applied or failed. ' +
-        'Default: behind and unknown, and with --applied also delivered and failed',
+      'List the hosts in these states, separated by commas: delivered, behind, idle, unknown or absent, and with --applied also applied or failed. ' +
+        'Default: behind, unknown and absent, and with --applied also delivered and failed',
       parseStates,
     )
     .option('--limit <number>', 'Maximum number of hosts to list', limitUpTo(LIMITS.max), LIMITS.standard)

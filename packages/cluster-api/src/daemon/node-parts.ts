@@ -240,6 +240,7 @@ export class NodeParts {
           state: this.#replicatedState,
           leaderCalls: this.leaderCalls,
           signToken: memberCalls.token,
+          groupCall: memberCalls.group,
         }),
       speed: this.slownessWatch,
       snapshot: (frame, channel) => this.snapshots.receive(frame, channel),

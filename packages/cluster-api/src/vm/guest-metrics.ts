@@ -98,3 +98,12 @@ export function readsWithoutTokenText(counts: ReadsWithoutToken): Promise<string
   for (const [mode, count] of Object.entries(counts)) reads.inc({ mode }, count);
   return metricsText(sample);
 }
+
+/** Returns the metric of the groups, which is the same on every node. Empty if `warnings` is null. */
+export function groupsText(warnings: number | null): Promise<string> | string {
+  if (warnings === null) return '';
+  const sample = new MetricRegistry();
+  const help = 'Groups that keep silent members, or do not work as declared. Run metadctl group list.';
+  sample.gauge('metad_group_warnings', help).set(warnings);
+  return metricsText(sample);
+}

@@ -1,7 +1,13 @@
 import { encodeCommand, writeOf } from '@metad/kv-store';
 import type { StateView } from '@metad/kv-store/internal';
 import type { ReportCommand } from '@metad/kv-store/internal/vm';
-import { isStoredReport, readReporter, type SigningRequest } from '@metad/metad-api/internal/vm';
+import {
+  type GroupCall,
+  type GroupReply,
+  isStoredReport,
+  readReporter,
+  type SigningRequest,
+} from '@metad/metad-api/internal/vm';
 import { EMPTY_MEMBERSHIP, type NodeId } from '@metad/raft-core';
 import { readInvitation } from '../invited-learners/invitations.ts';
 import type { GrantedRights } from '../invited-learners/learner-rights.ts';
@@ -17,6 +23,7 @@ interface GuestRightsOptions {
   readonly state: ReplicatedState;
   readonly leaderCalls: Pick<LeaderCalls, 'executeForwarded'>;
   readonly signToken: (request: SigningRequest) => Promise<TokenOutcome>;
+  readonly groupCall: (call: GroupCall) => Promise<GroupReply>;
 }
 
 /**
@@ -24,7 +31,12 @@ interface GuestRightsOptions {
  * Voters send peer queries to a learner, but the learner can't send any: `memberCalls` has no handler for them.
  */
 export class GuestRights implements GrantedRights {
-  readonly memberCalls = { token: (request: SigningRequest) => this.#signToken(request) };
+  readonly memberCalls = {
+    token: (request: SigningRequest) => this.#signToken(request),
+    // Without the right, the call only shows that the learner runs.
+    group: ({ text }: GroupCall) =>
+      this.#options.groupCall({ node: this.#learner, text: this.#may('reports') ? text : '' }),
+  };
   readonly #learner: NodeId;
   readonly #options: GuestRightsOptions;
   /**

@@ -146,6 +146,9 @@ export const CREDENTIAL_CONDITION_LEVEL = 11;
  */
 export const LEASE_QUEUE_LEVEL = 11;
 
+/** Nodes pass the requests of the members of groups to the leader, in a frame that an earlier release does not know. */
+export const GROUPS_LEVEL = 11;
+
 /**
  * Every supported peer knows this level. A leader raises the cluster to it regardless of the other members, and accepts
  * no write before that.

@@ -161,6 +161,7 @@ export {
   type NetworkEnrollment,
   type NewGateway,
 } from './vm/managed-gateways.ts';
+export type { GroupMember, ManagedGroup, ManagedGroups, MemberListOptions } from './vm/managed-groups.ts';
 export type {
   BootFile,
   Enrolled,

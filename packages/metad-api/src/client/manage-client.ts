@@ -40,6 +40,7 @@ import { Audience } from './vm/delivery.ts';
 import { Fleet } from './vm/delivery-activity.ts';
 import { isLeftover, type Leftover, ManagedExposures } from './vm/managed-exposures.ts';
 import { ManagedGateways } from './vm/managed-gateways.ts';
+import { ManagedGroups } from './vm/managed-groups.ts';
 import { isUnnamedClient, ManagedHosts, type UnnamedClient } from './vm/managed-hosts.ts';
 import { ManagedIdentity } from './vm/managed-identity.ts';
 import {
@@ -122,6 +123,8 @@ export class MetadManageClient {
   readonly leases: ManagedLeases;
   readonly profiles: ManagedProfiles;
   readonly reports: ManagedReports;
+  /** The presence and the reload slots of groups of hosts. */
+  readonly groups: ManagedGroups;
   /** The addresses that have a mapping or rules, and no host. */
   readonly clients: ManagedList<UnnamedClient>;
   readonly ranges: ManagedRecords<ManagedRange, RangeSettings, RangeListOptions>;
@@ -155,6 +158,7 @@ export class MetadManageClient {
     this.leases = new ManagedLeases(this.#calls);
     this.profiles = new ManagedProfiles(this.#calls);
     this.reports = new ManagedRecords(this.#calls, REPORTS);
+    this.groups = new ManagedGroups(this.#calls);
     this.clients = new ManagedList(this.#calls, {
       name: 'clients',
       isItem: isUnnamedClient,

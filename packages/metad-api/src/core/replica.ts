@@ -103,6 +103,8 @@ export interface ReplicaStatus {
   /** Whether this node votes, as far as it knows. Default: false. */
   readonly isVoter?: boolean;
   readonly hasLeader: boolean;
+  /** The id of the leader, as far as this node knows. Without `id`, this node leads whenever `hasLeader` is true. */
+  readonly leader?: number | null;
   /** Why this node is no longer a member of its cluster, and what to do. Null or absent if it is a member. */
   readonly removal?: string | null;
   /** Why this node cannot bootstrap its cluster yet, or is held as a possible copy, and what to do. */

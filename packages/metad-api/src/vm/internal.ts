@@ -12,6 +12,8 @@ export { BRIDGE_NAME, BRIDGE_PATTERN, MAX_VLAN } from '../client/vm/gateway-assi
 export { readMetaData } from './boot-files/files/meta-data.ts';
 export { bootWarningsByFile } from './boot-files/warnings.ts';
 export type { GatewayStream } from './gateways/requests/stream-exchange.ts';
+export { type GroupCall, type GroupReply, REPLY_STATUSES, replyOf } from './groups/group-call.ts';
+export { presentSince } from './groups/stored.ts';
 export { HOST_IDENTITY } from './identity/host-identity.ts';
 export * from './identity/issuer.ts';
 export * from './identity/token-claims.ts';

@@ -358,6 +358,7 @@ function replicaStatus(served: ServedNode): ReplicaStatus {
     caughtUp,
     showsLastState,
     hasLeader,
+    leader,
     isVoter: isThisNodeVoter,
     removal,
     waitsFor,

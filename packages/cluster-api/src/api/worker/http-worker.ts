@@ -21,7 +21,7 @@ import { type HandOver, handOverGateways } from '../../vm/gateways/hand-over.ts'
 import { GatewayHandshakes } from '../../vm/gateways/handshakes.ts';
 import { ADDRESS_QUERY, MemberDirectory } from '../../vm/gateways/member-directory.ts';
 import { GATEWAY_POLL_MS, gatewaysText } from '../../vm/gateways/metrics.ts';
-import { GuestMetrics, readsWithoutTokenText } from '../../vm/guest-metrics.ts';
+import { GuestMetrics, groupsText, readsWithoutTokenText } from '../../vm/guest-metrics.ts';
 import { Signer } from '../../vm/signing/signer.ts';
 import { ClientMistakes } from '../ports/client-mistakes.ts';
 import { Connections } from '../ports/connections.ts';
@@ -39,7 +39,14 @@ import { clusterRoutes } from './cluster-routes.ts';
 import { debugRoute } from './debug-route.ts';
 import { invitationRoutes } from './invitation-routes.ts';
 import { leaseMetrics } from './lease-metrics.ts';
-import type { HttpPorts, HttpThreadData, ServeMessage, ToConsensus, ToHttp } from './messages.ts';
+import {
+  type HttpPorts,
+  type HttpThreadData,
+  limitOf,
+  type ServeMessage,
+  type ToConsensus,
+  type ToHttp,
+} from './messages.ts';
 import { serveStaleSwitch } from './serve-stale.ts';
 import { logStaleness, stalenessMetrics } from './staleness.ts';
 
@@ -296,6 +303,7 @@ function serveNode(
   replica.serveMembers(
     {
       token: (request) => signer.signForPeer(request),
+      group: (call) => apps.groupCall(call),
       peerQuery: async (query) => ({
         type: 'answered',
         text: query === ADDRESS_QUERY ? ownAddress : await apps.observations.answer(query),
@@ -408,6 +416,8 @@ function createApps(
     onUnconfirmedRestore: (message) => logger.warn(message),
     // An invited learner can't query the members, so it knows only its own gateways.
     gatewayPollMs: config.start.type === 'invited' ? undefined : GATEWAY_POLL_MS,
+    callLeader: (to, request) => replica.calls.call('group', { to, request }, { limit: limitOf('group') }),
+    onGroupWarning: (group, warning) => logger.warn({ group }, `a group needs attention: ${warning}`),
     describeNode: (gateways) => directory.describe(gateways),
     metrics: async () => {
       const httpMetrics = await metrics.text(apps.budgets(), ports.connections);
@@ -418,6 +428,7 @@ function createApps(
         await stalenessMetrics(apps.staleness),
         await cacheMetrics(apps),
         await leaseMetrics(apps.leaseCounts()),
+        await groupsText(apps.groupWarnings()),
         await signer.metricsText(),
         (await guests?.text()) ?? '',
         config.start.type === 'invited'

@@ -136,7 +136,7 @@ const FRAME = numbered<PeerFrame>('frame', {
   fragment: [15, { isBacklogged: FLAG, bytes: VIEW }],
   fragmentReceived: [16, {}],
   cancel: [17, { id: INTEGER }],
-  // The numbers 8, 9, 12 and 13.
+  // The numbers 8, 9, 12, 13, 18 and 19.
   ...MEMBER_CALL_FRAMES,
 });
 

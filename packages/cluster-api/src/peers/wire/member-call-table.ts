@@ -1,3 +1,4 @@
+import { GROUP_CALL } from '../../vm/group-call.ts';
 import { PEER_QUERY_CALL } from '../../vm/peer-query-call.ts';
 import { TOKEN_CALL } from '../../vm/signing/token-call.ts';
 import { INTEGER } from './codec.ts';
@@ -5,7 +6,7 @@ import type { MemberCall } from './member-call.ts';
 
 // The kinds of member calls, and their frames. Each kind has its own ids.
 
-const TABLE = { token: TOKEN_CALL, peerQuery: PEER_QUERY_CALL };
+const TABLE = { token: TOKEN_CALL, peerQuery: PEER_QUERY_CALL, group: GROUP_CALL };
 
 /** These frames share their range of numbers with the other frames in frame.ts. */
 export const MEMBER_CALL_FRAMES = {
@@ -13,6 +14,8 @@ export const MEMBER_CALL_FRAMES = {
   tokenAnswer: [9, { id: INTEGER, outcome: TOKEN_CALL.outcome }],
   peerQueryCall: [12, { id: INTEGER, request: PEER_QUERY_CALL.request }],
   peerQueryAnswer: [13, { id: INTEGER, outcome: PEER_QUERY_CALL.outcome }],
+  groupCall: [18, { id: INTEGER, request: GROUP_CALL.request }],
+  groupAnswer: [19, { id: INTEGER, outcome: GROUP_CALL.outcome }],
 } as const;
 
 export type CallKind = keyof typeof TABLE;

@@ -145,8 +145,9 @@ export interface RequestOptions extends ManageReadOptions {
  * - `behind`: it requests a changed value, and was not sent it. A later value does not count.
  * - `idle`: it has never requested a changed value.
  * - `unknown`: a restart, a limit or an unresponsive node hides what it requests.
+ * - `absent`: it does not have the change, but is an absent member of a group. The rollout does not wait for it.
  */
-export type RolloutState = 'delivered' | 'behind' | 'idle' | 'unknown';
+export type RolloutState = 'delivered' | 'behind' | 'idle' | 'unknown' | 'absent';
 
 /**
  * The states with `applied: true`. A host that is only `delivered` then holds the rollout back.
@@ -200,8 +201,13 @@ export interface Rollout<State extends AppliedState = RolloutState> {
   readonly unkept: number | null;
   /** A later version that has replaced a change before a host got it. Then waiting can't help. */
   readonly supersededBy: number | null;
-  /** The number of hosts in each state. `applied` and `failed` are present only with `applied: true`. */
-  readonly counts: Readonly<Record<RolloutState, number> & { applied?: number; failed?: number }>;
+  /**
+   * The number of hosts in each state. `applied` and `failed` are present only with `applied: true`, and `absent` only if
+   * a host is absent.
+   */
+  readonly counts: Readonly<
+    Record<Exclude<RolloutState, 'absent'>, number> & { applied?: number; failed?: number; absent?: number }
+  >;
   /** Only with `applied: true`: how many of the failed hosts were failing before this version. */
   readonly failingBefore?: number;
   readonly hosts: readonly RolloutHost<State>[];
@@ -221,8 +227,8 @@ export interface RolloutOptions extends ManageReadOptions {
    */
   readonly waitSeconds?: number | undefined;
   /**
-   * Lists only the hosts in these rollout states. The default is `behind` (the host has not been sent the change) and
-   * `unknown` (the nodes' request logs are too incomplete to tell).
+   * Lists only the hosts in these rollout states. The default is `behind` (the host has not been sent the change),
+   * `unknown` (the nodes' request logs are too incomplete to tell) and `absent`.
    */
   readonly states?: readonly RolloutState[] | undefined;
   /**

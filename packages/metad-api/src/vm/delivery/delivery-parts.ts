@@ -4,6 +4,7 @@ import type { GatewayWatch } from '../gateways/status/gateway-watch.ts';
 import type { Networks } from '../networks/networks.ts';
 import type { DeliveryTracker } from './peer-queries/delivery-tracker.ts';
 import type { RolloutWaits } from './rollout/rollout-waits.ts';
+import type { GroupNotes } from './rollout/tally.ts';
 import type { Scans } from './scan/scans.ts';
 import type { GuestCounter } from './states/guest-counter.ts';
 
@@ -16,4 +17,6 @@ export interface DeliveryParts extends ManageParts {
   readonly gatewayWatch: GatewayWatch;
   readonly rolloutWaits: RolloutWaits;
   readonly scans: Scans;
+  /** Returns null if there is no group. */
+  readonly groupNotes: () => GroupNotes | null;
 }

@@ -1,9 +1,10 @@
 import type { RouteConfig, RouteHandler } from '@hono/zod-openapi';
-import type { Leaf, Version } from '@metad/kv-store';
+import type { Leaf, Operations, Version } from '@metad/kv-store';
 import { HOSTS_LEVEL, ROOT, type StateView } from '@metad/kv-store/internal';
 import { z } from 'zod';
 import type { Page } from '../../../client/managed-records.ts';
 import type { ProblemBody } from '../../../client/problem-details.ts';
+import type { Identity } from '../../credentials/credential.ts';
 import { type Answer, answerOf } from '../../http/answer.ts';
 import { CONTENT_TYPE, type Form } from '../../http/negotiate.ts';
 import { type Checked, type Problem, unavailable } from '../../http/problem.ts';
@@ -58,6 +59,8 @@ export interface ManageParts {
   readonly settings: MetadSettings;
   readonly clock: Clock;
   readonly hostWrites?: HostWrites;
+  /** Refuses data that a feature interprets, if they are invalid. Implemented by `vm/groups`. */
+  readonly findInvalidData?: (operations: Operations, identity: Identity) => Problem | null;
   /** Tries a write without storing it. Implemented by `extensions/history`. */
   readonly preview?: (write: CheckedWrite) => Promise<Result>;
   /** Reads a branch at an earlier version. Implemented by `extensions/history`. */

@@ -72,7 +72,7 @@ export class Rollout {
     this.#admissionCheck = new AdmissionCheck(goal);
     this.#clusterRequests = clusterRequests;
     this.#options = options;
-    this.#tally = new Tally(options);
+    this.#tally = new Tally(goal.scan.view, options);
   }
 
   *run(): Work<Tally> {

@@ -1,8 +1,16 @@
+import type { StateView } from '@metad/kv-store/internal';
 import type { AppliedState, RolloutHost } from '../../../client/vm/delivery.ts';
 import type { SeenRequest } from '../peer-queries/cluster-requests.ts';
 import type { CheckResult } from './machine-check.ts';
 
+/** Returns what a host's group adds to its state in a rollout, or null. Implemented by `vm/groups`. */
+export type GroupNotes = (
+  view: StateView,
+  host: string,
+) => { readonly isAbsent: boolean; readonly text: string } | null;
+
 export interface TallyOptions {
+  readonly groupNotes: GroupNotes | null;
   /** The states whose hosts are listed. */
   readonly states: readonly AppliedState[];
   /** Whether the hosts must say that they have applied the version. */
@@ -26,6 +34,7 @@ export class Tally {
     behind: 0,
     idle: 0,
     unknown: 0,
+    absent: 0,
   };
   /** How many of the failed machines were failing before the version. */
   failingBefore = 0;
@@ -35,17 +44,22 @@ export class Tally {
   readonly #options: TallyOptions;
   /** The addresses that the version has locked out. */
   readonly #lockedOut = new Set<string>();
+  readonly #view: StateView;
 
-  constructor(options: TallyOptions) {
+  constructor(view: StateView, options: TallyOptions) {
+    this.#view = view;
     this.#options = options;
   }
 
   /** Counts a machine, and lists it if its state is wanted and the list is not full. */
   add(
     who: MachineName,
-    state: Exclude<AppliedState, 'failed'>,
+    found: Exclude<AppliedState, 'failed' | 'absent'>,
     { read, reason = null, laterVersion }: CheckResult,
   ): void {
+    const isDone = found === (this.#options.byClaims ? 'applied' : 'delivered');
+    const note = isDone ? null : this.#noteOn(who);
+    const state = note?.isAbsent ? 'absent' : found;
     this.counts[state] += 1;
     const supersededBy = laterVersion ?? null;
     if (state === 'behind') this.supersededBy ??= supersededBy;
@@ -54,7 +68,7 @@ export class Tally {
     const why =
       supersededBy !== null && state === 'behind'
         ? `version ${supersededBy} has replaced the change`
-        : reason;
+        : [reason, note?.text].filter(Boolean).join('; ') || null;
     this.hosts.push({ ...this.#describe(who, state, read), reason: why, supersededBy });
   }
 
@@ -74,7 +88,8 @@ export class Tally {
     if (failingSince !== null) this.failingBefore += 1;
     const { states, limit } = this.#options;
     if (!states.includes('failed') || position >= limit) return;
-    const cause = lockout === null ? `it has failed at the step ${step}` : `it is locked out: ${lockout}`;
+    const failure = lockout === null ? `it has failed at the step ${step}` : `it is locked out: ${lockout}`;
+    const cause = [failure, this.#noteOn(who)?.text].filter(Boolean).join('; ');
     this.hosts.splice(position, 0, {
       ...this.#describe(who, 'failed', read),
       reason: failingSince === null ? cause : `already failing since version ${failingSince}; ${cause}`,
@@ -98,6 +113,10 @@ export class Tally {
     if (row !== undefined && host !== null)
       this.hosts[at] = { ...row, host, reason: `it is locked out: ${lockout}` };
     return true;
+  }
+
+  #noteOn({ host }: MachineName): ReturnType<GroupNotes> {
+    return host === null ? null : (this.#options.groupNotes?.(this.#view, host) ?? null);
   }
 
   #describe(who: MachineName, state: AppliedState, read: SeenRequest | undefined): RolloutHost<AppliedState> {

@@ -28,8 +28,8 @@ import type { Scan, Work } from '../scan/scans.ts';
 const MAX_ACTIVE_SECONDS = 365 * 86_400;
 
 const STATE = z.enum(
-  ['delivered', 'behind', 'idle', 'unknown', 'applied', 'failed'],
-  'expected "delivered", "behind", "idle" or "unknown"; with applied=true also "applied" or "failed"',
+  ['delivered', 'behind', 'idle', 'unknown', 'absent', 'applied', 'failed'],
+  'expected "delivered", "behind", "idle", "unknown" or "absent"; with applied=true also "applied" or "failed"',
 );
 
 /**
@@ -47,7 +47,7 @@ const QUERY = z.object({
     .meta({ param: { style: 'form', explode: false } })
     .optional()
     .describe(
-      'Lists only the hosts in these states. Default: behind,unknown; with `applied` also failed,delivered',
+      'Lists only the hosts in these states. Default: behind,unknown,absent; with `applied` also failed,delivered',
     ),
   applied: SWITCH.describe('Requires the hosts to report that they have applied the version'),
   active: wholeNumber({ min: 1, max: MAX_ACTIVE_SECONDS }, `expected 1 to ${MAX_ACTIVE_SECONDS} seconds`)
@@ -132,6 +132,12 @@ const ROLLOUT = z
       behind: z.int(),
       idle: z.int(),
       unknown: z.int(),
+      absent: z
+        .int()
+        .optional()
+        .describe(
+          'The absent members of groups, for which the rollout does not wait. Omitted if there are none',
+        ),
       applied: z
         .int()
         .optional()
@@ -196,7 +202,8 @@ export function rolloutRoute(app: PortApp, parts: DeliveryParts): void {
 async function serve(c: PortContext, query: RolloutQuery, parts: DeliveryParts): Promise<Response> {
   const { http, search } = c.var;
   const byClaims = query.applied === 'true';
-  const { state: states = BLOCKING_STATES[byClaims ? 'byClaims' : 'bySends'], active, pause, limit } = query;
+  const { active, pause, limit } = query;
+  const states = query.state ?? [...BLOCKING_STATES[byClaims ? 'byClaims' : 'bySends'], 'absent' as const];
   const stateThatNeedsClaims = states.find((state) => state === 'applied' || state === 'failed');
   if (stateThatNeedsClaims && !byClaims)
     return respond(c, badOption('state', `"${stateThatNeedsClaims}" needs applied=true`));
@@ -217,7 +224,8 @@ async function serve(c: PortContext, query: RolloutQuery, parts: DeliveryParts):
     const periodMs = active && active * 1000 + parts.clock.now() - startedAt;
     const findCutOff = periodMs ? await parts.gatewayWatch.findCutOff(periodMs) : () => null;
     const clusterRequests = parts.deliveryTracker.clusterRequests();
-    return parts.scans.run(http, (scan) => report(scan, query, clusterRequests, { ...options, findCutOff }));
+    const all = { ...options, findCutOff, groupNotes: parts.groupNotes() };
+    return parts.scans.run(http, (scan) => report(scan, query, clusterRequests, all));
   };
   const isFinal = ({ body }: Report) => body.complete || Boolean(body.supersededBy || body.counts.failed);
   return respondWith(
@@ -248,7 +256,7 @@ function* report(
     scan.view.leavesPage('data', path, { after: null, limit: 1 }).length === 0
   )
     return refuse(badRequest(`${path} has neither data nor readers; pass a data path without /self or *`));
-  const { applied: _, failed: __, ...countsWithoutClaims } = counts;
+  const { applied, failed, absent, ...bySends } = counts;
   const { unkept } = goal.timeline;
   const body = {
     version,
@@ -256,7 +264,7 @@ function* report(
     exact: unkept === null,
     unkept,
     supersededBy,
-    counts: byClaims ? counts : countsWithoutClaims,
+    counts: { ...(byClaims && { applied, failed }), ...bySends, ...(absent > 0 && { absent }) },
     ...(byClaims && { failingBefore }),
     hosts,
     truncated: [...new Set(states)].reduce((sum, state) => sum + counts[state], 0) > hosts.length,
