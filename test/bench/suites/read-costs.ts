@@ -26,7 +26,7 @@ const BOOT = ['', 'instance-id', 'hostname', 'local-ipv4'].map((name) => `/lates
 
 type Node = Pick<FleetNode, 'port' | 'manage' | 'child'>;
 
-/** Each case has hosts of its own. The first third of them only warms up the nodes. */
+/** Each case has hosts of its own. The first third of them only warms up the nodes, and must outlast V8's compilers. */
 interface Case {
   readonly hosts: number;
   readonly describe?: (n: number) => FleetHost;
@@ -53,8 +53,8 @@ export const CASES: Readonly<Record<string, Case>> = {
     describe: fromOwnAddress,
     run: read({ type: 'crawl', paths: ['/self'] }),
   },
-  'first read, text': { hosts: 4500, run: self('text/plain') },
-  'first read, YAML': { hosts: 4500, run: self('application/yaml') },
+  'first read, text': { hosts: 22_500, run: self('text/plain') },
+  'first read, YAML': { hosts: 22_500, run: self('application/yaml') },
   'cached read': { hosts: 9000, run: readCached },
   'wake and poll, shared value': { hosts: 1500, run: poll({ usesPatches: false, isOwn: false }) },
   'wake and poll, shared value, patch': { hosts: 1500, run: poll({ usesPatches: true, isOwn: false }) },
@@ -67,7 +67,7 @@ export const CASES: Readonly<Record<string, Case>> = {
     run: read(SELF_AS_JSON),
   },
   'five boot files': {
-    hosts: 1500,
+    hosts: 6000,
     describe: (n) => withProfile(fromOwnAddress(n)),
     run: read({ type: 'crawl', paths: [...BOOT, '/latest/user-data'] }),
   },
