@@ -63,6 +63,11 @@ export async function untilIdle(servers: readonly Server[]): Promise<void> {
   await until(isIdle, { what: 'idle servers' });
 }
 
+/** Reads each host twice, because a node caches a small response only when it is requested again. */
+export async function fillCache(server: Server, work: Work): Promise<void> {
+  for (let round = 0; round < 2; round += 1) await ask(server, { ...work, seconds: null });
+}
+
 /** Waits until the servers have finished the work that an import leaves, such as snapshots. Then gives each the same load. */
 export async function warmUp(servers: readonly Server[], work: Work): Promise<void> {
   await untilIdle(servers);

@@ -2,6 +2,7 @@ import { join } from 'node:path';
 import { type FleetHost, hostOf, nameOf, SHARED_PATH } from '../../../examples/learner-capacity/fleet.ts';
 import {
   ask,
+  fillCache,
   compare,
   printRows,
   type Row,
@@ -36,7 +37,7 @@ async function measureSizes({ dir, seconds, passes, scale }: SuiteOptions): Prom
     count += added.count;
     const work = { hosts: { from: 0, count }, question: SELF_AS_JSON, seconds };
     for (const server of [node, ...peers]) await server.register?.(added);
-    await ask(node, { ...work, seconds: null });
+    await fillCache(node, work);
     await warmUp([node, ...peers], work);
     const same = repeated(passes, () => work);
     rows.push(...(await compare(`${count} hosts`, [node, ...peers], same)));
@@ -100,7 +101,7 @@ async function measureVariants({ dir, seconds, passes, scale }: SuiteOptions): P
   for (const [i, { name, describe, question }] of VARIANTS.entries()) {
     const work = { hosts: { from: i * count, count }, question, seconds };
     await node.register(work.hosts, describe);
-    await ask(node, { ...work, seconds: null });
+    await fillCache(node, work);
     await warmUp([node], work);
     const same = repeated(passes, () => work);
     rows.push(...(await compare(name, [node], same)));

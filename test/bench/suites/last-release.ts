@@ -4,6 +4,7 @@ import { PREVIOUS_RELEASE, whyNoPreviousRelease } from '../../harness/previous-r
 import { median, until } from '../cells.mjs';
 import {
   ask,
+  fillCache,
   rotate,
   type SuiteOptions,
   untilIdle,
@@ -104,7 +105,7 @@ function summarize(values: readonly number[], places: number): string {
 async function measureAlone({ node, values }: Measured, work: Work, count: number): Promise<void> {
   await node.restart();
   values.firstRead.push(nsPerRead(node, await ask(node, { ...work, seconds: null })));
-  await ask(node, work);
+  await fillCache(node, work);
   values.reading.push(residentMib(node).peak);
   const waits = { port: node.port, count, held: () => node.metric('metad_waiters') };
   await whileWaiting(waits, async () => {
