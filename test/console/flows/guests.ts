@@ -1,5 +1,6 @@
 import { readFile } from 'node:fs/promises';
 import { expect, onTestFinished, test } from 'vitest';
+import { send } from '../../harness/http.ts';
 import { LONG_IN_FIREFOX, launchFirefox } from '../firefox.ts';
 import { type Stage, TOKEN } from '../stage.ts';
 import { PATIENT, RED, Tab } from '../tab.ts';
@@ -75,6 +76,36 @@ export function guestFlows(stage: Stage): void {
     await tab.link('Guests').click();
     await agrees(tab, network, after);
   }
+
+  test('shows the members of a group, and who holds its reload slot', async () => {
+    const { tab, client } = stage;
+    for (const n of [1, 2]) await client.hosts.put(`pear-${n}`, { addresses: [`10.61.0.${n}`] });
+    await client.data.merge('/_metad/groups/pear', {
+      hosts: ['pear-1', 'pear-2'],
+      presence: '/pear',
+      ttl: 600,
+      slots: 1,
+    });
+    onTestFinished(async () => {
+      await client.data.delete('/_metad');
+      for (const n of [1, 2]) await client.hosts.delete(`pear-${n}`);
+      await client.data.delete('/pear');
+    });
+    await stage.catchUp();
+    const request = {
+      port: cluster.node(1).ports.metadata,
+      method: 'PUT',
+      headers: { 'X-Forwarded-For': '10.61.0.1' },
+    };
+    for (const path of ['/group/up', '/group/take'])
+      await expect.poll(async () => (await send({ ...request, path })).status, PATIENT).toBe(200);
+    await expect.poll(async () => (await client.data.get('/pear')).found, PATIENT).toBe(true);
+    await stage.catchUp();
+    await tab.go('');
+    await tab.shows(tab.rows('Members').locator('td:first-of-type'), ['present', 'absent']);
+    await tab.sees('1 of 1 reload slot taken');
+    await tab.expectAccessible();
+  });
 
   test('shows a lock-out on the first page as the guests met it, and undoes it from the second click', () =>
     lockOutAndUndo(stage.tab, 'ruby', () => stage.tab.expectAccessible()));

@@ -13,6 +13,7 @@ import { LINKS } from '../state/route.ts';
 import { hasScope } from '../state/scopes.ts';
 import { useSession } from '../state/session.ts';
 import { useRead } from '../state/use-read.ts';
+import { Groups } from './groups.tsx';
 import { REQUESTS_REFRESH_MS } from './requests.tsx';
 import { REASONS, STATES } from './states.ts';
 import { UnknownClients } from './unknown-clients.tsx';
@@ -76,6 +77,7 @@ export function GuestsPage() {
           Guests that have no host and are served through an address range are not counted here.
         </p>
       )}
+      {haveCountsArrived && <Groups />}
       {hasScope(scopes, 'metrics') && <MaintenanceCard hasGatewayWarnings={gatewayWarnings.length > 0} />}
       {haveCountsArrived && <UnknownClients />}
     </>
