@@ -2,8 +2,8 @@ import { join } from 'node:path';
 import { type FleetHost, hostOf, nameOf, SHARED_PATH } from '../../../examples/learner-capacity/fleet.ts';
 import {
   ask,
-  fillCache,
   compare,
+  fillCache,
   printRows,
   type Row,
   repeated,
