@@ -22,7 +22,7 @@ export function isIndexedTwice(table: string): string {
   const [, condition] = SECOND_INDEXES[table] ?? [];
   if (condition === undefined) return 'false';
   const isCovered = condition.replaceAll('+kind', '+:kind').replaceAll('+name', '+:key');
-  return `${isCovered} AND (SELECT feature_level FROM main.state) >= ${SECOND_INDEXES_LEVEL}`;
+  return `${isCovered} AND (SELECT feature_level FROM main.state WHERE id = 1) >= ${SECOND_INDEXES_LEVEL}`;
 }
 
 export function addSecondIndexes(db: Database.Database): void {
