@@ -201,7 +201,7 @@ const CHECKS: Readonly<Record<string, readonly Check[]>> = {
 };
 
 test(`each row of ${PAGE} has a check`, () => {
-  const [, original = ''] = read(PAGE).split(/\n## Differences from the original Metad\n(.*?)\n## /s);
+  const [, original = ''] = read(PAGE).split(/\n## Differences from the original Metad\n(.*?)(?:\n## |$)/s);
   const rows = [...original.matchAll(/^\| (.+?) +\| .+? \| (.+?) +\|$/gm)].slice(2);
   const statements = rows.map(([, first, last]) => `${first}: ${last}`.replace(/[`[]|\]\(.*?\)/g, ''));
   expect(statements).toEqual(Object.keys(CHECKS));
