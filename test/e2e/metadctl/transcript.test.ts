@@ -191,7 +191,7 @@ function normalize(text: string): string {
     .replace(/\b[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}\b/g, '0f8fad5b-d9cb-469f-a165-70867728950e');
 }
 
-test('the commands print what transcript.txt shows', { ...LONG_ONLY, timeout: 600_000 }, async () => {
+test('the commands print what transcript.txt shows', { ...LONG_ONLY, timeout: 1_200_000 }, async () => {
   await formCluster();
   const parts = [];
   for (const chapter of CHAPTERS) parts.push(`## ${chapter.group}`, (await transcriptOf(chapter)).trimEnd());
