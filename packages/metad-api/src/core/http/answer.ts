@@ -1,6 +1,6 @@
 import type { Version } from '@metad/kv-store';
-import { ERROR_HEADER, VERSION_HEADER } from './headers.ts';
-import { CONTENT_TYPE, type Form } from './negotiate.ts';
+import { ERROR_HEADER, tagHeaders, VERSION_HEADER } from './headers.ts';
+import { CONTENT_TYPE, type Form, type Format } from './negotiate.ts';
 import { STATUS_OF } from './problem.ts';
 
 const NOT_MODIFIED = 304;
@@ -114,20 +114,9 @@ export function withFields(answer: Answer, more: readonly string[]): Answer {
 }
 
 /** Creates a 304 response, which has only headers, for a client that already has the current content. */
-export function notModifiedAnswer(options: {
-  readonly etag: string;
-  readonly version: Version;
-  readonly headers?: Readonly<Record<string, string>>;
-}): Answer {
-  const { etag, version, headers } = options;
-  return {
-    status: NOT_MODIFIED,
-    contentType: '',
-    body: '',
-    length: 0,
-    version,
-    headers: { ...headers, ETag: etag },
-  };
+export function notModifiedAnswer(version: Version, format: Format): Answer {
+  const headers = tagHeaders(version, format);
+  return { status: NOT_MODIFIED, contentType: '', body: '', length: 0, version, headers };
 }
 
 /**

@@ -41,7 +41,6 @@ const MAX_HEADER_LENGTH = 8192;
 /** RFC 9110, section 8.8.3: visible ASCII characters except the quote, and bytes above 0x7f. */
 const TAG = /^(?:W\/)?"([\x21\x23-\x7e\x80-\xff]*)"$/;
 const METAD_ETAG = /^(\d{1,16})(?:\.(text|json|yaml))?$/;
-const FORMATS: Readonly<Record<string, Format>> = { text: 'text', json: 'json', yaml: 'yaml' };
 
 /** Parses a list of ETags. A weak ETag is treated like a strong one, because the version identifies the content. */
 export function readEtags(header: string): EtagList {
@@ -64,9 +63,22 @@ export function readEtags(header: string): EtagList {
   return found === 0 || hasStrayQuote ? { type: 'malformed' } : { type: 'tags', tags };
 }
 
+/** The newest version in a list of ETags; `any` for `*`; null for none. With `format`, it ignores the ETags of other formats. */
+export function newestEtag(header: string | undefined, format?: Format): Version | 'any' | null {
+  const list = header === undefined ? null : readEtags(header);
+  if (list?.type === 'any') return 'any';
+  if (list?.type !== 'tags') return null;
+  let newest: Version | null = null;
+  for (const tag of list.tags) {
+    const fits = format === undefined || tag.format === null || tag.format === format;
+    if (fits && (newest === null || tag.version > newest)) newest = tag.version;
+  }
+  return newest;
+}
+
 function readMetadEtag(opaque: string): Etag | null {
   const [, digits, format] = METAD_ETAG.exec(opaque) ?? [];
   const number = Number(digits);
   if (digits === undefined || !Number.isSafeInteger(number)) return null;
-  return { version: version(number), format: format === undefined ? null : (FORMATS[format] ?? null) };
+  return { version: version(number), format: (format as Format | undefined) ?? null };
 }

@@ -1,11 +1,11 @@
-import { type Answer, CONNECTION_RESET } from '../http/answer.ts';
+import { type Answer, CONNECTION_RESET, notModifiedAnswer } from '../http/answer.ts';
 import { hasStaleEtag } from '../http/etag.ts';
+import { NO_STORE } from '../http/headers.ts';
 import type { Form } from '../http/negotiate.ts';
 import { type Problem, STATUS_OF } from '../http/problem.ts';
 import type { PatchReader } from '../patch/patch-reader.ts';
 import type { MetadataQuery } from '../read/answer-keys.ts';
 import type { CachedReader } from '../read/cached-reader.ts';
-import { conditionalAnswer } from '../read/conditional.ts';
 import type { Freshness, FreshnessResult } from '../read/freshness.ts';
 import { errorAnswer } from '../render/error-answer.ts';
 import { problemAnswer } from '../render/render.ts';
@@ -78,10 +78,15 @@ export class GuestReader {
     const isHeldStale = hasStaleEtag(request.header('if-none-match') ?? '');
     if (read.hasEnvelope && etagVersion !== 'any' && isHeldStale !== read.response.isStale)
       return this.#read(read);
-    const ifNew = (answer: Answer): Answer =>
-      conditionalAnswer(answer, read.form.format, etagVersion, (since) =>
-        waiters.mayHaveChanged(read, since),
-      );
+    const ifNew = (answer: Answer): Answer => {
+      const { status, version, headers } = answer;
+      if (status !== 200 || version === null || headers === NO_STORE) return answer;
+      const isHeld =
+        etagVersion === 'any' ||
+        etagVersion === version ||
+        (etagVersion < version && !waiters.mayHaveChanged(read, etagVersion));
+      return isHeld ? notModifiedAnswer(version, read.form.format) : answer;
+    };
     const answer = (): Answer | Promise<Answer> => {
       const made = this.#read(read);
       return made instanceof Promise ? made.then(ifNew) : ifNew(made);

@@ -1,7 +1,7 @@
 import { type Version, version } from '@metad/kv-store';
 import type { Claim } from '../../client/claim.ts';
 import type { ApiRequest } from '../http/api-request.ts';
-import { readEtags } from '../http/etag.ts';
+import { newestEtag } from '../http/etag.ts';
 import { type Form, type Format, negotiate, prefersEvents } from '../http/negotiate.ts';
 import type { Checked, Problem } from '../http/problem.ts';
 import {
@@ -21,7 +21,6 @@ import {
   readTimeoutMs,
   readVersion,
 } from '../http/query-options.ts';
-import { heldVersion } from '../read/conditional.ts';
 import type { MetadSettings } from '../settings.ts';
 import type { RequestRecorder } from './request-recorder.ts';
 
@@ -94,14 +93,16 @@ export class ReadOptions {
     const lastEvent = readCursorVersion(eventHeader ?? query.get('last_event_id') ?? '');
     this.base = wantsPatches ? readBase(query, eventHeader) : null;
     const based = readCursorVersion(this.base ?? '');
-    const tagged = newestTag(request.header('if-none-match'));
+    const etags = request.header('if-none-match');
+    const newestTag = newestEtag(etags);
+    const tagged = newestTag === 'any' ? null : newestTag;
     const least = readVersion(query.get('min_version'));
     const stated = readVersion(versionHeader);
     this.seen = previous ?? lastEvent ?? based ?? tagged;
     this.newest = version(
       Math.max(previous ?? 0, lastEvent ?? 0, based ?? 0, tagged ?? 0, least ?? 0, stated ?? 0),
     );
-    this.etagVersion = heldVersion(request, this.form.format);
+    this.etagVersion = newestEtag(etags, this.form.format);
     const held = previous || (this.etagVersion === 'any' ? null : this.etagVersion);
     const since = held ?? (previous === 0 ? null : (stated ?? least));
     this.since = isStream ? lastEvent : since;
@@ -140,10 +141,4 @@ export function readOptions(
   const format = negotiate(accept);
   PLAIN[format] ??= new ReadOptions(request, NO_QUERY, parts);
   return PLAIN[format];
-}
-
-function newestTag(header: string | undefined): Version | null {
-  const list = header === undefined ? null : readEtags(header);
-  if (list?.type !== 'tags' || list.tags.length === 0) return null;
-  return version(Math.max(...list.tags.map((tag) => tag.version)));
 }

@@ -1,12 +1,10 @@
 import { type Version, version as versionOf } from '@metad/kv-store';
 import { type Answer, notModifiedAnswer } from '../../http/answer.ts';
 import type { ApiRequest } from '../../http/api-request.ts';
-import { etagOf } from '../../http/etag.ts';
-import { CACHE_HEADERS } from '../../http/headers.ts';
+import { newestEtag } from '../../http/etag.ts';
 import type { Format } from '../../http/negotiate.ts';
 import { notReached, type Problem } from '../../http/problem.ts';
 import { readConsistency } from '../../http/query-options.ts';
-import { heldVersion } from '../../read/conditional.ts';
 import type { ChangeFeed } from '../../wait/change-feed.ts';
 import type { NamedChange } from '../../wait/change-window.ts';
 import type { ManageParts } from '../base/common.ts';
@@ -27,12 +25,10 @@ interface Read {
  */
 export function findUnchanged(http: ApiRequest, feed: ChangeFeed, read: Read): Answer | null {
   const { version, format } = read;
-  const etagVersion = heldVersion(http, format);
+  const etagVersion = newestEtag(http.header('if-none-match'), format);
   if (etagVersion === null) return null;
   const isUnchanged = etagVersion === 'any' || isUnchangedSince(etagVersion, feed, read);
-  return isUnchanged
-    ? notModifiedAnswer({ etag: etagOf(version, format), version, headers: CACHE_HEADERS })
-    : null;
+  return isUnchanged ? notModifiedAnswer(version, format) : null;
 }
 
 function isUnchangedSince(since: Version, feed: ChangeFeed, { version, concerns }: Read): boolean {
@@ -53,7 +49,7 @@ export async function catchUpWithTags(
   { catchUp, barriers }: ManageParts,
 ): Promise<Problem | null> {
   const consistency = readConsistency(options.query, 'linearizable');
-  const etagVersion = heldVersion(http, options.format);
+  const etagVersion = newestEtag(http.header('if-none-match'), options.format);
   if (consistency.type === 'problem' || consistency.value === 'linearizable') return null;
   if (etagVersion === null || etagVersion === 'any') return null;
   const isReached = (await catchUp.reaches(etagVersion, http)) === 'reached';
@@ -70,7 +66,7 @@ export async function waitForChange(
   { format, concerns }: Omit<Read, 'version'>,
   { feed, catchUp, clock, settings }: ManageParts,
 ): Promise<void> {
-  const etagVersion = heldVersion(http, format);
+  const etagVersion = newestEtag(http.header('if-none-match'), format);
   if (etagVersion === null || etagVersion === 'any') return;
   const endsAt = clock.now() + settings.catchUpTimeoutMs;
   for (;;) {

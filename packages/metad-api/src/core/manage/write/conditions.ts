@@ -1,7 +1,7 @@
-import { type Operations, type Precondition, version } from '@metad/kv-store';
+import { type Operations, type Precondition } from '@metad/kv-store';
 import { segmentsOf } from '@metad/kv-store/internal';
 import { z } from 'zod';
-import { readEtags } from '../../http/etag.ts';
+import { newestEtag } from '../../http/etag.ts';
 import { badRequest, type Checked, ok, refuse } from '../../http/problem.ts';
 import { notAnAddress } from '../commands/named-network.ts';
 import type { TreeKind } from '../commands/tree-commands.ts';
@@ -33,9 +33,12 @@ export function conditionsAt(
 ): Checked<Precondition[]> {
   const conditions: Precondition[] = [];
   if (match !== undefined) {
-    const condition = readMatch(match, at);
-    if (condition.type === 'problem') return condition;
-    conditions.push(condition.value);
+    const version = newestEtag(match);
+    if (version === null)
+      return refuse(badRequest('If-Match: expected "*" or the ETag of an earlier response'));
+    conditions.push(
+      version === 'any' ? { type: 'present', ...at } : { type: 'unchangedSince', ...at, version },
+    );
   }
   if (noneMatch !== undefined) conditions.push({ type: 'absent', ...at });
   return ok(conditions);
@@ -59,14 +62,4 @@ export function conditionsOfRecord(
     one.type === 'unchangedSince' ? { ...one, tree: `${tree}Data` as const } : [],
   );
   return ok([...conditions.value, ...ofData]);
-}
-
-function readMatch(header: string, at: Pick<Precondition, 'tree' | 'path'>): Checked<Precondition> {
-  const list = readEtags(header);
-  if (list.type === 'any') return ok({ type: 'present', ...at });
-  const versions = list.type === 'tags' ? list.tags.map((tag) => tag.version) : [];
-  if (versions.length === 0) {
-    return refuse(badRequest('If-Match: expected "*" or the ETag of an earlier response'));
-  }
-  return ok({ type: 'unchangedSince', ...at, version: version(Math.max(...versions)) });
 }
