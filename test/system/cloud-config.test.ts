@@ -4,7 +4,7 @@ import { parse, parseDocument } from 'yaml';
 import { ContextFile } from '../../integrations/metadctl/src/framework/context-file.ts';
 import { formatYaml } from '../../integrations/operator-shared/src/files/format-yaml.ts';
 import { documentOf } from '../../packages/metad-api/src/core/render/document.ts';
-import { writeYaml } from '../../packages/metad-api/src/core/render/yaml-writer.ts';
+import { renderDocument } from '../../packages/metad-api/src/core/render/render.ts';
 import { jsonOf } from '../../packages/metad-api/src/vm/boot-files/files/value.ts';
 import { readYaml } from '../../packages/metad-api/src/vm/boot-files/files/yaml-file.ts';
 import { findCloudInitFault } from '../../packages/metad-api/src/vm/boot-files/user-data/cloud-init.ts';
@@ -61,7 +61,10 @@ test('PyYAML reads the responses of a node and the output of metadctl', async ()
     'off No y ~ null = << 007 0o7 0b1 0x_f 1_000 1_ 1. .5 1e3 .inf 52:54:00:12:34:56 1:30.5 2027-01-31 2027-01-31T09:30:00Z';
   const texts = [...words.split(' '), '', 'a\x85b', 'a\u2028b', ' a\n\tb\n', '\x7f', '😀'];
   const document = { ...Object.fromEntries(texts.map((text) => [text, text])), numbers: [1e-7, 1e21, 2.5] };
-  const written = JSON.stringify([writeYaml(documentOf(document)), formatYaml(document)]);
+  const written = JSON.stringify([
+    renderDocument(documentOf(document), { format: 'yaml', pretty: false }),
+    formatYaml(document),
+  ]);
   expect(JSON.parse(await sh('"$1/bin/python" -c "$2" "$3"', PYTHON, LOAD, written))).toEqual([
     document,
     document,

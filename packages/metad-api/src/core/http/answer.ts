@@ -70,6 +70,11 @@ export function answerOf(options: {
   };
 }
 
+/** Creates the response to a successful read, with its ETag. */
+export function taggedAnswer(body: Body, form: Form, version: Version): Answer {
+  return answerOf({ form, body, version, headers: tagHeaders(version, form.format) });
+}
+
 /**
  * Returns a copy of the response with its `wire` form. Pass `fields` if the result of `fieldsOf` is already available.
  */

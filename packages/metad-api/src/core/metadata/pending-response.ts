@@ -3,27 +3,15 @@ import { isAtOrBelow } from '@metad/kv-store/internal';
 import { assert } from '@metad/raft-core';
 import { type Answer, CONNECTION_RESET, withFields } from '../http/answer.ts';
 import type { ApiRequest, EventSink, ResponseWriter } from '../http/api-request.ts';
-import {
-  CACHE_HEADERS,
-  type CrossOrigin,
-  ERROR_HEADER,
-  LAST_STATE_HEADER,
-  STALE_HEADER,
-} from '../http/headers.ts';
+import { type CrossOrigin, ERROR_HEADER, LAST_STATE_HEADER, STALE_HEADER } from '../http/headers.ts';
 import { type Exchange, isHeldRoute, STREAM_ROUTE, waitRoute } from '../http/observer.ts';
-import {
-  NOT_FOUND,
-  notReached,
-  type Problem,
-  problemOfError,
-  REASSIGNED,
-  STATUS_OF,
-} from '../http/problem.ts';
+import { notReached, type Problem, problemOfError, REASSIGNED, STATUS_OF } from '../http/problem.ts';
 import { parseTarget } from '../http/target.ts';
 import type { Transfers } from '../http/transfers.ts';
 import type { ClientCopy } from '../patch/client-copy.ts';
 import type { ReadNotes } from '../read/answer-keys.ts';
 import type { Freshness } from '../read/freshness.ts';
+import { MISSING } from '../read/uncached-read.ts';
 import { errorAnswer } from '../render/error-answer.ts';
 import { problemAnswer } from '../render/render.ts';
 import type { MetadSettings } from '../settings.ts';
@@ -393,7 +381,6 @@ export class PendingResponse implements ObservedRequest {
 }
 
 const NO_FIELDS: readonly string[] = [];
-const MISSING: Problem = { ...NOT_FOUND, headers: CACHE_HEADERS };
 
 function isDenial({ status }: Answer): boolean {
   return status === STATUS_OF.unauthorized || status === STATUS_OF.forbidden;

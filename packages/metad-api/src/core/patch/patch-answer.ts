@@ -1,9 +1,10 @@
 import type { Version } from '@metad/kv-store';
-import { ROOT, segmentsOf } from '@metad/kv-store/internal';
+import { ROOT } from '@metad/kv-store/internal';
 import { type Answer, type Body, bytesIn, shareable } from '../http/answer.ts';
 import { NO_STORE } from '../http/headers.ts';
 import { BodyBuilder } from '../render/body-builder.ts';
 import { JsonWriter } from '../render/json-writer.ts';
+import { ObjectPath } from '../render/tree-writer.ts';
 import type { Edits } from '../view/difference.ts';
 import type { ClientCopy } from './client-copy.ts';
 
@@ -83,21 +84,13 @@ function writeNested<T>(
     writeValue(only);
     return;
   }
-  const open: string[] = [];
-  writer.beginObject();
+  const objects = new ObjectPath(writer);
   writeFirst?.();
   // In this order, the paths below a branch follow each other.
   for (const [path, value] of [...values].sort(([a], [b]) => (a < b ? -1 : 1))) {
-    const names = segmentsOf(path);
-    const last = names.pop() ?? '';
-    for (; open.some((name, i) => name !== names[i]); open.pop()) writer.endObject();
-    for (const name of names.slice(open.length)) {
-      writer.name(name);
-      writer.beginObject();
-      open.push(name);
-    }
-    writer.name(last);
+    objects.writeName(path);
     writeValue(value);
   }
-  for (let depth = open.length; depth >= 0; depth -= 1) writer.endObject();
+  objects.moveTo('/');
+  writer.endObject();
 }

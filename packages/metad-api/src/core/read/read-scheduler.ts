@@ -1,9 +1,8 @@
 import type { Version } from '@metad/kv-store';
 import type { StateView } from '@metad/kv-store/internal';
-import { type Answer, answerOf, type Body } from '../http/answer.ts';
+import { type Answer, taggedAnswer } from '../http/answer.ts';
 import type { Requester } from '../http/api-request.ts';
 import type { Budget } from '../http/budget.ts';
-import { tagHeaders } from '../http/headers.ts';
 import type { Form } from '../http/negotiate.ts';
 import type { Problem, Refused } from '../http/problem.ts';
 import { buildBody } from '../render/body-builder.ts';
@@ -126,8 +125,11 @@ export class ReadScheduler {
     if (result === null) return question.unchanged?.() ?? attempt;
     if (result.type === 'made' || result.type === 'problem')
       return kept(finishedAnswerOf(result, question), question);
-    const unchanged = question.unchanged?.() ?? null;
-    return unchanged ?? kept(answerShowing(textOf(renderResult(result, question.form)), question), question);
+    const { form, version } = question;
+    return (
+      question.unchanged?.() ??
+      kept(taggedAnswer(textOf(renderResult(result, form)), form, version), question)
+    );
   }
 }
 
@@ -169,7 +171,7 @@ function* longAnswer(question: ScheduledRead, shared: SharedParts): Steps<Answer
   if (result.type === 'made' || result.type === 'problem')
     return kept(finishedAnswerOf(result, question), question);
   const body = yield* buildBody(renderResult(result, question.form));
-  return kept(answerShowing(body.finish(), question), question);
+  return kept(taggedAnswer(body.finish(), question.form, question.version), question);
 }
 
 function finishedAnswerOf(
@@ -178,10 +180,6 @@ function finishedAnswerOf(
 ): Answer {
   if (result.type === 'made') return result.answer;
   return problemAnswer(result.problem, form, result.version ?? version);
-}
-
-function answerShowing(body: Body, { form, version }: ScheduledRead): Answer {
-  return answerOf({ form, body, version, headers: tagHeaders(version, form.format) });
 }
 
 function kept(answer: Answer, question: ScheduledRead): Answer {

@@ -1,10 +1,6 @@
 import { escapeCharacter } from '../escape.ts';
-import { type Document, type DocumentWriter, type Scalar, writeDocument } from './document.ts';
-
-interface JsonLayout {
-  /** Indents by two spaces. Otherwise the text contains no white space between tokens. */
-  readonly pretty: boolean;
-}
+import type { Form } from '../http/negotiate.ts';
+import type { DocumentWriter, Scalar } from './document.ts';
 
 /** JSON allows these line breaks in a string. But a reader such as Python's `iter_lines` would split an event at them. */
 const UNICODE_BREAKS = /[\x85\u2028\u2029]/g;
@@ -18,11 +14,6 @@ function stringLiteral(text: string): string {
   return JSON.stringify(text).replace(UNICODE_BREAKS, escapeCharacter);
 }
 
-/** Returns the text without a newline at the end. */
-export function writeJson(document: Document, layout: JsonLayout): string {
-  return writeDocument(document, new JsonWriter(layout));
-}
-
 export class JsonWriter implements DocumentWriter {
   readonly #colon: string;
   readonly #indent: string;
@@ -32,8 +23,8 @@ export class JsonWriter implements DocumentWriter {
   #isEmpty = true;
   #text = '';
 
-  /** `depth` is the number of objects around the text that this writer produces. */
-  constructor({ pretty }: JsonLayout, depth = 0) {
+  /** `pretty` indents by two spaces. `depth` is the number of objects around the text that this writer produces. */
+  constructor({ pretty }: Pick<Form, 'pretty'>, depth = 0) {
     this.#colon = pretty ? ': ' : ':';
     this.#indent = pretty ? '  ' : '';
     this.#newline = pretty ? `\n${this.#indent.repeat(depth)}` : '';

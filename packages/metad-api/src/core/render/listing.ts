@@ -1,6 +1,6 @@
 import type { Leaf } from '@metad/kv-store';
 import type { Form } from '../http/negotiate.ts';
-import { compareUtf8 } from '../sort.ts';
+import { compareUtf8, firstIndexWhere } from '../sort.ts';
 import { StepMeter, type Steps } from '../steps.ts';
 import { BodyBuilder, BUFFER_BYTES } from './body-builder.ts';
 import { frameOf, type Position, sortKeyOf } from './fields.ts';
@@ -123,12 +123,7 @@ export class Listing {
 
   /** Returns the index of the first field that does not sort before `sortKey`, and whether that field has this key. */
   find(sortKey: string): { readonly index: number; readonly isFound: boolean } {
-    let [index, end] = [0, this.count];
-    while (index < end) {
-      const middle = (index + end) >>> 1;
-      if (compareUtf8(this.#sortKeys[middle] ?? '', sortKey) < 0) index = middle + 1;
-      else end = middle;
-    }
+    const index = firstIndexWhere(this.#sortKeys, (key) => compareUtf8(key, sortKey) >= 0);
     return { index, isFound: this.#sortKeys[index] === sortKey };
   }
 

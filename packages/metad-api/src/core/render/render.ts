@@ -4,11 +4,18 @@ import type { Form } from '../http/negotiate.ts';
 import { headersOf, type Problem, STATUS_OF } from '../http/problem.ts';
 import { compareUtf8 } from '../sort.ts';
 import { StepMeter } from '../steps.ts';
-import { type Document, type DocumentWriter, documentOf, record, writePart } from './document.ts';
-import { JsonWriter, writeJson } from './json-writer.ts';
+import {
+  type Document,
+  type DocumentWriter,
+  documentOf,
+  record,
+  writeDocument,
+  writePart,
+} from './document.ts';
+import { JsonWriter } from './json-writer.ts';
 import type { ReadResult } from './read-result.ts';
 import { textLines, writeTree } from './tree-writer.ts';
-import { writeYaml, YamlWriter } from './yaml-writer.ts';
+import { YamlWriter } from './yaml-writer.ts';
 
 /** A text that identifies the form, for cache keys. */
 export function formKeyOf({ format, pretty }: Form): string {
@@ -85,7 +92,7 @@ function writeRules(client: string, rules: readonly AccessRule[], writer: Docume
 
 /** Renders any other document, such as that of `/health`. The text format shows it as JSON. */
 export function renderDocument(document: Document, form: Form): string {
-  return form.format === 'yaml' ? writeYaml(document) : writeJson(document, form);
+  return writeDocument(document, writerOf(form));
 }
 
 /**

@@ -61,10 +61,15 @@ export class ObjectPath {
 
   /** Writes a leaf into the object that contains it. */
   write(leaf: string, value: string): void {
+    this.writeName(leaf);
+    this.#writer.scalar(value);
+  }
+
+  /** Like `write`, but the caller writes the value. */
+  writeName(leaf: string): void {
     const start = leaf.lastIndexOf('/') + 1;
     if (start !== this.path.length || !leaf.startsWith(this.path)) this.moveTo(leaf.slice(0, start));
     this.#writer.name(leaf.slice(start));
-    this.#writer.scalar(value);
   }
 
   /** Ends and begins objects until `path` is the innermost one. */

@@ -1,5 +1,5 @@
 import { escapeCharacter } from '../escape.ts';
-import { type Document, type DocumentWriter, type Scalar, writeDocument } from './document.ts';
+import type { DocumentWriter, Scalar } from './document.ts';
 
 /** Text that every version of YAML reads as a string, unless it is a reserved word. */
 const PLAIN = /^[A-Za-z_/][A-Za-z0-9_./-]*$/;
@@ -8,10 +8,6 @@ const RESERVED = /^(?:true|false|yes|no|on|off|y|n|null|nan|inf)$/i;
 
 /** Longer keys need the `? key` syntax. The limit of YAML is 1024 characters (YAML 1.2, section 8.2.2). */
 const MAX_IMPLICIT_KEY_LENGTH = 1000;
-
-export function writeYaml(document: Document): string {
-  return writeDocument(document, new YamlWriter());
-}
 
 /**
  * Writes YAML in block style, with a newline at the end. Strings are quoted if any version of YAML could read them as

@@ -11,7 +11,7 @@ import type { Change, RecordChange } from '../../client/documents.ts';
 import type { Problem } from '../../core/http/problem.ts';
 import { isFeatureKind } from '../../core/manage/base/host-writes.ts';
 import { type Document, isScalar, record } from '../../core/render/document.ts';
-import { writeJson } from '../../core/render/json-writer.ts';
+import { renderDocument } from '../../core/render/render.ts';
 import type { WideShapeOf } from '../../core/routing/client-types.ts';
 import { MAX_STEP_LEAVES, QUERY_COST } from '../../core/steps.ts';
 import type { HistoryRecords } from './history-records.ts';
@@ -191,15 +191,15 @@ function isLayered(target: Document | undefined): target is string {
 
 export function isSameDocument(a: Document, b: Document): boolean {
   if (isScalar(a) || isScalar(b)) return a === b;
-  return writeJson(a, COMPACT) === writeJson(b, COMPACT);
+  return renderDocument(a, COMPACT) === renderDocument(b, COMPACT);
 }
 
 /** The approximate number of characters in a response. */
 export function lengthOf(document: Document): number {
-  return typeof document === 'string' ? document.length : writeJson(document, COMPACT).length;
+  return typeof document === 'string' ? document.length : renderDocument(document, COMPACT).length;
 }
 
-const COMPACT = { pretty: false };
+const COMPACT = { format: 'json', pretty: false } as const;
 
 function rulesDocument(rules: readonly AccessRule[]): Document {
   return rules.map(({ path, mode }) => record({ path, mode }));

@@ -3,8 +3,12 @@ import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { parse as parseYaml } from 'yaml';
 import type { Form } from '../../../src/core/http/negotiate.ts';
-import { writeJson } from '../../../src/core/render/json-writer.ts';
-import { renderConfirmation, renderProblem, renderRuleSets } from '../../../src/core/render/render.ts';
+import {
+  renderConfirmation,
+  renderDocument,
+  renderProblem,
+  renderRuleSets,
+} from '../../../src/core/render/render.ts';
 import { compareUtf8 } from '../../../src/core/sort.ts';
 import { renderWhole } from '../../support/whole-reads.ts';
 
@@ -49,7 +53,7 @@ test('json: each UTF-16 unit is escaped as by JSON.stringify, and so are the lin
   const texts = Array.from({ length: 2 ** 16 }, (_, unit) => `a${String.fromCharCode(unit)}`);
   const wrong = texts.filter((text) => {
     const literal = breaks[text] ?? JSON.stringify(text);
-    return writeJson(new Map([[text, text]]), JSON_FORM) !== `{${literal}:${literal}}`;
+    return renderDocument(new Map([[text, text]]), JSON_FORM) !== `{${literal}:${literal}}`;
   });
   expect(wrong).toEqual([]);
 });

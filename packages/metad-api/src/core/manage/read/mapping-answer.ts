@@ -1,13 +1,12 @@
 import type { Version } from '@metad/kv-store';
 import { hasLayers, targetsOf } from '@metad/kv-store/internal';
-import { answerOf } from '../../http/answer.ts';
-import { tagHeaders } from '../../http/headers.ts';
+import { taggedAnswer } from '../../http/answer.ts';
 import type { Form } from '../../http/negotiate.ts';
 import type { TreeReadOutcome } from '../../read/read-scheduler.ts';
+import { buildBody } from '../../render/body-builder.ts';
 import { type DocumentWriter, writeDocument, writePart } from '../../render/document.ts';
-import { JsonWriter } from '../../render/json-writer.ts';
+import { writerOf } from '../../render/render.ts';
 import { writeTree } from '../../render/tree-writer.ts';
-import { YamlWriter } from '../../render/yaml-writer.ts';
 import type { Steps } from '../../steps.ts';
 
 /**
@@ -19,16 +18,9 @@ export function* showLayers(reading: TreeReadOutcome, form: Form, version: Versi
   const isLeaf = reading.type === 'leaf';
   const isLayered = isLeaf ? hasLayers(reading.value) : reading.leaves.some(([, value]) => hasLayers(value));
   if (!isLayered) return reading;
-  const writer = listWriter(form.format === 'yaml' ? new YamlWriter() : new JsonWriter(form));
-  const body: Buffer[] = [];
-  for (const piece of isLeaf ? [writeDocument(reading.value, writer)] : writeTree(reading, writer)) {
-    if (piece !== '') body.push(Buffer.from(piece));
-    yield;
-  }
-  return {
-    type: 'made',
-    answer: answerOf({ form, body, version, headers: tagHeaders(version, form.format) }),
-  };
+  const writer = listWriter(writerOf(form));
+  const body = yield* buildBody(isLeaf ? [writeDocument(reading.value, writer)] : writeTree(reading, writer));
+  return { type: 'made', answer: taggedAnswer(body.finish(), form, version) };
 }
 
 /** Wraps a writer, so that it writes each target with layers as a list. */

@@ -1,6 +1,7 @@
 import { createRoute } from '@hono/zod-openapi';
 import { z } from 'zod';
 import { type Answer, answerOf } from '../../http/answer.ts';
+import { PLAIN_TEXT } from '../../render/error-answer.ts';
 import type { Replica } from '../../replica.ts';
 import { addRoute } from '../../routing/add-route.ts';
 import type { PortApp } from '../../routing/context.ts';
@@ -145,13 +146,6 @@ function metricsRoute(app: PortApp, metrics: MetricsPage): void {
   });
   addRoute(app, route, async (c) => {
     const { contentType, body } = await metrics();
-    return respond(c, {
-      status: 200,
-      contentType,
-      body,
-      length: Buffer.byteLength(body),
-      version: null,
-      headers: {},
-    });
+    return respond(c, { ...answerOf({ form: PLAIN_TEXT, body, version: null }), contentType });
   });
 }

@@ -3,10 +3,10 @@ import type { Version } from '@metad/kv-store';
 import { coveringNetworkOf, DEFAULT_NETWORK, ROOT, type StateView } from '@metad/kv-store/internal';
 import { z } from 'zod';
 import type { RuleSets as ClientRuleSets } from '../../../client/documents.ts';
-import { answerOf } from '../../http/answer.ts';
-import { tagHeaders } from '../../http/headers.ts';
+import { taggedAnswer } from '../../http/answer.ts';
 import { badRequest, type Checked, ok, type Problem, refuse, tooLarge } from '../../http/problem.ts';
 import type { ScheduledRead } from '../../read/read-scheduler.ts';
+import { buildBody } from '../../render/body-builder.ts';
 import { formKeyOf, type RuleSets, renderRuleSets } from '../../render/render.ts';
 import { addRoute } from '../../routing/add-route.ts';
 import type { WideSchemaOf } from '../../routing/client-types.ts';
@@ -173,13 +173,8 @@ async function readRules(
       const stored = clients === null ? allRuleSets(view) : ruleSetsOf(view, clients);
       const ruleSets = yield* takeRules(stored, takes, limits);
       if (ruleSets.type === 'problem') return ruleSets;
-      const body: Buffer[] = [];
-      for (const piece of renderRuleSets(ruleSets.value, form)) {
-        body.push(Buffer.from(piece));
-        yield;
-      }
-      const answer = answerOf({ form, body, version, headers: tagHeaders(version, format) });
-      return { type: 'made', answer };
+      const body = yield* buildBody(renderRuleSets(ruleSets.value, form));
+      return { type: 'made', answer: taggedAnswer(body.finish(), form, version) };
     },
   });
   return scheduler.run(ask, form, http);
