@@ -5,7 +5,7 @@ import { finishWithin, MAX_STEP_LEAVES, MAX_STEPS_AT_ONCE } from '../steps.ts';
 import type { Access } from '../view/access.ts';
 import { Difference, PATCH_LIMITS, type Source } from '../view/difference.ts';
 import type { Entitlement } from '../view/entitlements.ts';
-import { belowSelf, findMapped, type MappedPath, SELF } from '../view/mapping.ts';
+import { resolvePath, SELF } from '../view/mapping.ts';
 import { describeAccess } from '../view/rule-keys.ts';
 import type { ChangeFeed } from '../wait/change-feed.ts';
 import { renderEdits } from './patch-answer.ts';
@@ -107,10 +107,7 @@ export function changedPartsOf(
   mayHaveChanged: (paths: readonly string[]) => boolean,
 ): readonly Part[] {
   const isRoot = path === ROOT;
-  const mapped: MappedPath =
-    isRoot || isAtOrBelow(path, SELF)
-      ? findMapped(mapping, isRoot ? ROOT : belowSelf(path))
-      : { type: 'key', targets: [path], below: ROOT };
+  const mapped = resolvePath(mapping, isRoot ? SELF : path);
   if (mapped.type === 'key')
     return mayHaveChanged(mapped.targets) ? [{ targets: mapped.targets, below: mapped.below, at: ROOT }] : [];
   const parts: Part[] = [];

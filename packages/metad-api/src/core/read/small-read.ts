@@ -1,20 +1,18 @@
-import { isAtOrBelow } from '@metad/kv-store/internal';
 import { hashOf } from '../hash.ts';
-import { type Answer, answerOf } from '../http/answer.ts';
-import { tagHeaders } from '../http/headers.ts';
+import { type Answer, taggedAnswer } from '../http/answer.ts';
 import { Position } from '../render/fields.ts';
 import { problemAnswer, renderResult, textOf } from '../render/render.ts';
 import { finishWithin } from '../steps.ts';
 import type { Access } from '../view/access.ts';
 import { bootAt } from '../view/cloud-init.ts';
 import { LeafReader, METADATA_LIMITS } from '../view/leaf-reader.ts';
-import { belowSelf, findMapped, keysByName, type MappedKey, SELF } from '../view/mapping.ts';
-import { readGroup, readMetadata } from '../view/metadata-read.ts';
+import { keysByName, type MappedKey, resolvePath } from '../view/mapping.ts';
+import { readGroup } from '../view/metadata-read.ts';
 import { onlySourceOf } from '../view/scope.ts';
 import { fieldKey, type MetadataQuery } from './answer-keys.ts';
 import { fieldPart, inFieldOrder, SMALL_BRANCH } from './branch-renderer.ts';
 import type { Part } from './fragment.ts';
-import { answerFromBootFile, MISSING, type ReadContext } from './uncached-read.ts';
+import { answerFromBootFile, MISSING, type ReadContext, readSmallBranch } from './uncached-read.ts';
 
 const MAX_KEYS = 16;
 const SLOTS = 2 ** 20;
@@ -49,7 +47,7 @@ export function readSmall(
   context: ReadContext,
   requested: RequestedTargets,
 ): Answer | null {
-  const { view, version, entitlement, bootViews } = context;
+  const { version, entitlement, bootViews } = context;
   const { client, path, form } = question;
   const { access, mapping } = entitlement;
   const boot = bootAt(entitlement, path);
@@ -60,16 +58,14 @@ export function readSmall(
       : null;
   }
   if (access === null) return null;
-  const mapped = isAtOrBelow(path, SELF) ? findMapped(mapping, belowSelf(path)) : null;
-  if (mapped?.type === 'group') return readKeys(question, mapped.keys, { context, access, requested });
+  const mapped = resolvePath(mapping, path);
+  if (mapped.type === 'group') return readKeys(question, mapped.keys, { context, access, requested });
   const source = onlySourceOf(entitlement, path);
   if (source === null || !requested.isFirst(source.targets, source.below)) return null;
-  const reader = new LeafReader(view, SMALL_BRANCH);
-  const found = finishWithin(readMetadata(reader, entitlement, path, null), 1);
-  if (found === null || reader.isOverLimit) return null;
+  const found = readSmallBranch(context, path);
+  if (found === null) return null;
   if (found.type === 'missing') return problemAnswer(MISSING, form, version);
-  const body = textOf(renderResult(found, form));
-  return answerOf({ form, body, version, headers: tagHeaders(version, form.format) });
+  return taggedAnswer(textOf(renderResult(found, form)), form, version);
 }
 
 /** Reads the keys of `/self` that are requested for the first time. The other keys must be cached. */

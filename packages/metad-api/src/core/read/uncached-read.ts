@@ -1,6 +1,6 @@
 import { isUtf8 } from 'node:buffer';
 import type { Version } from '@metad/kv-store';
-import { isAtOrBelow, ROOT, type StateView } from '@metad/kv-store/internal';
+import { ROOT, type StateView } from '@metad/kv-store/internal';
 import { type Answer, answerOf, shareable } from '../http/answer.ts';
 import { CACHE_HEADERS, NO_STORE, tagHeaders } from '../http/headers.ts';
 import { CONTENT_TYPE, type Form } from '../http/negotiate.ts';
@@ -14,8 +14,8 @@ import type { Boot, BootFileReader, BootViews } from '../view/boot-views.ts';
 import { type Branch, isDivisible } from '../view/branch-plan.ts';
 import { bootAt } from '../view/cloud-init.ts';
 import type { Entitlement } from '../view/entitlements.ts';
-import { LeafReader, METADATA_LIMITS } from '../view/leaf-reader.ts';
-import { belowSelf, findMapped, keysByName, type MappedKey, SELF } from '../view/mapping.ts';
+import { describeLimits, LeafReader, METADATA_LIMITS } from '../view/leaf-reader.ts';
+import { keysByName, type MappedKey, resolvePath, SELF } from '../view/mapping.ts';
 import { readMetadata } from '../view/metadata-read.ts';
 import { onlySourceOf, scopeOf } from '../view/scope.ts';
 import type { AnswerAssembler } from './answer-assembler.ts';
@@ -28,9 +28,7 @@ import type { ScheduledRead, TreeReadOutcome } from './read-scheduler.ts';
 
 export const MISSING: Problem = { ...NOT_FOUND, headers: CACHE_HEADERS };
 const TOO_LARGE: Problem = {
-  ...tooLarge(
-    `the response exceeds ${METADATA_LIMITS.maxLeaves} values or ${METADATA_LIMITS.maxBytes / 1024 / 1024} MiB; read the paths below this one`,
-  ),
+  ...tooLarge(`the response exceeds ${describeLimits(METADATA_LIMITS)}; read the paths below this one`),
   headers: CACHE_HEADERS,
 };
 
@@ -79,20 +77,16 @@ export class UncachedRead implements ScheduledRead {
     const context = this.#context;
     const { access, mapping } = context.entitlement;
     const { path } = this.#question;
-    if (access === null) return yield* readWhole(this.#question, context, shared);
-    const mapped = isAtOrBelow(path, SELF) ? findMapped(mapping, belowSelf(path)) : null;
-    if (mapped?.type === 'group') {
+    const mapped = resolvePath(mapping, path);
+    const branch = mapped.type === 'group' ? null : branchAt(context.entitlement, path);
+    if (access !== null && mapped.type === 'group') {
       this.#assembled = yield* this.#joinFields(mapped.keys, new BranchRenderer(context, access, shared));
-    } else {
-      const branch = branchAt(context.entitlement, path);
-      if (branch === null || !isDivisible(branch, access))
-        return yield* readWhole(this.#question, context, shared);
-      const small = context.cache.lastSizeOf(this.key) > SMALL_BRANCH.maxLeaves ? null : this.#readSmall();
+    } else if (access !== null && branch !== null && isDivisible(branch, access)) {
+      const wasLarge = context.cache.lastSizeOf(this.key) > SMALL_BRANCH.maxLeaves;
+      const small = wasLarge ? null : readSmallBranch(context, path);
       if (small !== null) return outcomeOf(small);
-      const part = yield* new BranchRenderer(context, access, shared).assemble(
-        branch,
-        new Position(this.form),
-      );
+      const renderer = new BranchRenderer(context, access, shared);
+      const part = yield* renderer.assemble(branch, new Position(this.form));
       if (part !== null && part !== 'whole') this.#assembled = this.#store(part);
     }
     // If the parts are too large together, only a read of the whole response tells whether it is too large.
@@ -105,13 +99,6 @@ export class UncachedRead implements ScheduledRead {
     if (made === this.#assembled) return made;
     const { status, contentType, length } = made;
     return this.#store({ status, contentType, body: shareable(made), length, size: 0, isValue: false });
-  }
-
-  #readSmall(): ReadResult | null {
-    const { view, entitlement } = this.#context;
-    const reader = new LeafReader(view, SMALL_BRANCH);
-    const found = finishWithin(readMetadata(reader, entitlement, this.#question.path, null), 1);
-    return reader.isOverLimit ? null : found;
   }
 
   /**
@@ -153,6 +140,13 @@ function branchAt(entitlement: Entitlement, path: string): Branch | null {
   }
   const source = onlySourceOf(entitlement, path);
   return source && { targets: source.targets, below: source.below, keys: [] };
+}
+
+/** Returns null if the result exceeds `SMALL_BRANCH`, or takes more than one step. */
+export function readSmallBranch({ view, entitlement }: ReadContext, path: string): ReadResult | null {
+  const reader = new LeafReader(view, SMALL_BRANCH);
+  const found = finishWithin(readMetadata(reader, entitlement, path, null), 1);
+  return reader.isOverLimit ? null : found;
 }
 
 function outcomeOf(found: ReadResult): TreeReadOutcome {

@@ -1,6 +1,6 @@
 import type { Boot } from './boot-views.ts';
 import type { Entitlement } from './entitlements.ts';
-import { belowSelf, findMapped, SELF } from './mapping.ts';
+import { resolvePath, SELF } from './mapping.ts';
 
 // Decides whether a request gets documents for cloud-init or ordinary data. A "source path" is a path that one of
 // cloud-init's data sources requests, such as `/latest/meta-data/`. A "seed" is the input of these documents: the boot
@@ -32,5 +32,5 @@ export function bootAt({ boot }: Entitlement, path: string): Boot | null {
 export function seedPath({ mapping, range }: Entitlement, path: string): string {
   // A guest that boots before its registration must not set itself up from the seed of a range.
   if (!isSourcePath(path) || range !== undefined) return path;
-  return findMapped(mapping, belowSelf(SEED)).type === 'unmapped' ? path : SEED;
+  return resolvePath(mapping, SEED).type === 'unmapped' ? path : SEED;
 }

@@ -58,15 +58,17 @@ export interface MappedSource {
   readonly below: string;
 }
 
-/** What a path below `/self` refers to. A group holds several keys; the whole mapping is a group, too. */
+/** What a requested path refers to. A group holds several keys; the whole mapping is a group, too. */
 export type MappedPath =
   | ({ readonly type: 'key' } & MappedSource)
   | { readonly type: 'group'; readonly keys: readonly MappedKey[] }
   | { readonly type: 'unmapped' };
 
-/** Looks up a path in a mapping. `below` is canonical and relative to `/self`. */
-export function findMapped(mapping: Mapping | null, below: string): MappedPath {
+/** Looks up a canonical path of the metadata API. A path outside `/self` is like a key with that path as its only target. */
+export function resolvePath(mapping: Mapping | null, path: string): MappedPath {
+  if (!isAtOrBelow(path, SELF)) return { type: 'key', targets: [path], below: ROOT };
   if (mapping === null) return { type: 'unmapped' };
+  const below = relativeTo(path, SELF);
   if (below === ROOT) return { type: 'group', keys: mapping };
   const keys: MappedKey[] = [];
   for (const { key, targets } of mapping) {
@@ -82,11 +84,6 @@ export function findMapped(mapping: Mapping | null, below: string): MappedPath {
 
 export function keysByName(keys: readonly MappedKey[]): Map<string, MappedKey[]> {
   return Map.groupBy(keys, ({ key }) => key.slice(1, `${key}/`.indexOf('/', 1)));
-}
-
-/** Makes a canonical path at or below `/self` relative to `/self`, as `findMapped` takes it. */
-export function belowSelf(path: string): string {
-  return path === SELF ? ROOT : path.slice(SELF.length);
 }
 
 /** The canonical path that leads from `ancestor` to `path`. */

@@ -1,5 +1,5 @@
 import type { Leaf } from '@metad/kv-store';
-import { isAtOrBelow, parentOf, ROOT } from '@metad/kv-store/internal';
+import { parentOf, ROOT } from '@metad/kv-store/internal';
 import { MISSING, type ReadResult, resultOfLeaves, type Tree } from '../render/read-result.ts';
 import { compareUtf8, firstIndexWhere } from '../sort.ts';
 import { finishWithin, MAX_STEPS_AT_ONCE, type Steps } from '../steps.ts';
@@ -9,8 +9,8 @@ import { INSTANCE_ID, seedPath } from './cloud-init.ts';
 import type { Entitlement } from './entitlements.ts';
 import { Layers } from './layers.ts';
 import type { LeafReader } from './leaf-reader.ts';
-import { belowSelf, findMapped, type MappedKey, type MappedSource, SELF } from './mapping.ts';
-import { concatenated, DATA_AT_SELF, type DataSource, readableLeaves } from './readable-leaves.ts';
+import { type MappedKey, type MappedSource, resolvePath, SELF } from './mapping.ts';
+import { concatenated, DATA_AT_SELF, readableLeaves } from './readable-leaves.ts';
 
 /**
  * Reads what a client sees at a canonical path of the metadata API. It does not read boot files: see `bootAt`.
@@ -30,8 +30,7 @@ export function readMetadata(
   const seed = seedPath(entitlement, path);
   if (seed !== path && bootViews !== null)
     return readSourceFile(reader, entitlement, { seed, path }, bootViews);
-  if (!isAtOrBelow(path, SELF)) return readData(reader, entitlement.access, { path, as: '' });
-  return readSelf(reader, entitlement, { below: belowSelf(path), as: '' });
+  return readPath(reader, entitlement, path);
 }
 
 /**
@@ -45,12 +44,9 @@ function* readSourceFile(
   bootViews: BootViews,
 ): Steps<ReadResult> {
   // Read the instance id alone first, because a branch that is not a seed may be too large to read.
-  const id = yield* readSelf(reader, entitlement, { below: belowSelf(INSTANCE_ID), as: '' });
-  if (id.type === 'missing') return yield* readData(reader, entitlement.access, { path, as: '' });
-  return bootViews.findSourceFile(
-    yield* readSelf(reader, entitlement, { below: belowSelf(seed), as: '' }),
-    path,
-  );
+  const id = yield* readPath(reader, entitlement, INSTANCE_ID);
+  if (id.type === 'missing') return yield* readPath(reader, entitlement, path);
+  return bootViews.findSourceFile(yield* readPath(reader, entitlement, seed), path);
 }
 
 /** Like `readMetadata`, within this turn of the event loop. Returns null when the result is too large for that. */
@@ -67,19 +63,10 @@ export function readMetadataAtOnce(
 /** Reads `/`: the readable data, and the mapping at `/self`. For a client with rules or a mapping it is never missing. */
 function* readRoot(reader: LeafReader, entitlement: Entitlement): Steps<ReadResult> {
   if (entitlement.access === null) return MISSING;
-  const self = yield* readSelf(reader, entitlement, { below: ROOT, as: SELF });
-  const source = { path: ROOT, as: '' };
-  if (self.type !== 'tree') {
-    return {
-      type: 'tree',
-      leaves: yield* readableLeaves(reader, entitlement.access, source),
-      emptyTrees: [],
-    };
-  }
-  const data = yield* readableLeaves(reader, entitlement.access, {
-    ...source,
-    except: DATA_AT_SELF,
-  });
+  const self = yield* readPath(reader, entitlement, SELF, SELF);
+  const source = { path: ROOT, as: '', ...(self.type === 'tree' && { except: DATA_AT_SELF }) };
+  const data = yield* readableLeaves(reader, entitlement.access, source);
+  if (self.type !== 'tree') return { type: 'tree', leaves: data, emptyTrees: [] };
   const isEmpty = self.leaves.length + self.emptyTrees.length === 0;
   return {
     type: 'tree',
@@ -96,13 +83,9 @@ function inserted(leaves: readonly Leaf[], others: readonly Leaf[]): readonly Le
   return others.slice(0, from).concat(leaves, others.slice(from));
 }
 
-/** Reads what a client sees at `/self` + `below`. The paths in the result start with `as`. */
-function* readSelf(
-  reader: LeafReader,
-  entitlement: Entitlement,
-  { below, as }: { readonly below: string; readonly as: string },
-): Steps<ReadResult> {
-  const mapped = findMapped(entitlement.mapping, below);
+/** Reads the data or the mapping keys that a path refers to. The paths in the result start with `as`. */
+function* readPath(reader: LeafReader, entitlement: Entitlement, path: string, as = ''): Steps<ReadResult> {
+  const mapped = resolvePath(entitlement.mapping, path);
   switch (mapped.type) {
     case 'unmapped':
       return MISSING;
@@ -147,9 +130,4 @@ function readMapped(
 
 function* groupsAbove(key: string): Generator<string> {
   for (let group = parentOf(key); group !== null && group !== ROOT; group = parentOf(group)) yield group;
-}
-
-/** Reads the data tree, where `/self` is an ordinary name. */
-function* readData(reader: LeafReader, access: Access | null, source: DataSource): Steps<ReadResult> {
-  return resultOfLeaves(yield* readableLeaves(reader, access, source), source.as);
 }

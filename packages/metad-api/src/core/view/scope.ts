@@ -2,7 +2,7 @@ import { isAtOrBelow, ROOT } from '@metad/kv-store/internal';
 import type { Access } from './access.ts';
 import { bootAt, isSourcePath, seedPath } from './cloud-init.ts';
 import { type Entitlement, followsRanges, sharedSourceOf } from './entitlements.ts';
-import { belowSelf, findMapped, type MappedSource, SELF } from './mapping.ts';
+import { type MappedSource, resolvePath, SELF } from './mapping.ts';
 
 /**
  * Decides which changes of the data can change what one client sees at one path. Long polls, streams and the response
@@ -110,13 +110,11 @@ export function scopeKey(entitlement: Entitlement, path: string): object | Entit
 
 /** The parts of the data tree from which the response is built. */
 export function sourcesOf(entitlement: Entitlement, path: string): readonly MappedSource[] {
-  const directSource = { targets: [path], below: ROOT };
   const seed = seedPath(entitlement, path);
   // A path of cloud-init shows either ordinary data or a file generated from `/self/cloud-init` (the seed). Any write
   // can create or remove the seed, so both are sources.
-  if (seed !== path) return [directSource, ...sourcesOf(entitlement, seed)];
-  if (!isAtOrBelow(path, SELF)) return [directSource];
-  const mapped = findMapped(entitlement.mapping, belowSelf(path));
+  if (seed !== path) return [{ targets: [path], below: ROOT }, ...sourcesOf(entitlement, seed)];
+  const mapped = resolvePath(entitlement.mapping, path);
   switch (mapped.type) {
     case 'key':
       return [mapped];
@@ -152,7 +150,7 @@ export function sharedSourceAt(client: string, entitlement: Entitlement, path: s
 export function mappingPart(entitlement: Entitlement, requested: string): string {
   const path = seedPath(entitlement, requested);
   if (!isAtOrBelow(path, SELF)) return '';
-  return JSON.stringify(findMapped(entitlement.mapping, belowSelf(path)));
+  return JSON.stringify(resolvePath(entitlement.mapping, path));
 }
 
 /**
@@ -163,8 +161,7 @@ export function onlySourceOf(entitlement: Entitlement, path: string): MappedSour
   // The root also shows `/self`.
   if (path === ROOT || seedPath(entitlement, path) !== path || bootAt(entitlement, path) !== null)
     return null;
-  if (!isAtOrBelow(path, SELF)) return { targets: [path], below: ROOT };
-  const mapped = findMapped(entitlement.mapping, belowSelf(path));
+  const mapped = resolvePath(entitlement.mapping, path);
   return mapped.type === 'key' ? mapped : null;
 }
 

@@ -5,7 +5,7 @@ import { bootAt } from '../../core/view/cloud-init.ts';
 import type { Entitlement } from '../../core/view/entitlements.ts';
 import { Layers } from '../../core/view/layers.ts';
 import type { LeafReader } from '../../core/view/leaf-reader.ts';
-import { belowSelf, FAVICON, type MappedKey, relativeTo, SELF } from '../../core/view/mapping.ts';
+import { FAVICON, type MappedKey, relativeTo, SELF } from '../../core/view/mapping.ts';
 
 // The core of `/v1/explain`. A key of the mapping leads from `/self/KEY` to one or more paths of the data, its targets.
 // Several targets are merged as layers, and later ones win.
@@ -100,7 +100,7 @@ function branchesAt(entitlement: Entitlement, path: string): BranchPaths[] {
 }
 
 function mappedBranches({ mapping }: Entitlement, path: string): BranchPaths[] {
-  const below = belowSelf(path);
+  const below = relativeTo(path, SELF);
   return (mapping ?? []).flatMap(({ key, targets }) => {
     if (!isAtOrBelow(below, key) && !isAtOrBelow(key, below)) return [];
     const rest = isAtOrBelow(below, key) ? relativeTo(below, key) : ROOT;

@@ -1,7 +1,7 @@
-import { isAtOrBelow, isMacClient, networkNameOf, ROOT } from '@metad/kv-store/internal';
+import { isMacClient, networkNameOf, ROOT } from '@metad/kv-store/internal';
 import { isSameGrant, NO_GRANT, narrowest } from '@metad/kv-store/internal/portable';
 import { isSourcePath } from '../../../core/view/cloud-init.ts';
-import { belowSelf, findMapped, SELF } from '../../../core/view/mapping.ts';
+import { resolvePath } from '../../../core/view/mapping.ts';
 import { sourcesOf } from '../../../core/view/scope.ts';
 import { NEUTRON } from '../../request-log/client-record.ts';
 import { findDenial } from '../../request-log/reasons.ts';
@@ -134,8 +134,7 @@ function explainHiddenPath(
   if (denial === null || denial === 'seed') return null;
   if (denial === 'boot') return 'the host has no boot files';
   // The root and the groups of mapping keys below `/self` are served even if they are empty.
-  const isAlwaysAnswered =
-    path === ROOT || (isAtOrBelow(path, SELF) && findMapped(mapping, belowSelf(path)).type === 'group');
+  const isAlwaysAnswered = path === ROOT || resolvePath(mapping, path).type === 'group';
   if ((isAlwaysAnswered || claims !== null) && denial !== 'path')
     return mapping === null ? 'no rule allows the path' : 'the rules hide every target of the mapping';
   if (isAlwaysAnswered) return null;
