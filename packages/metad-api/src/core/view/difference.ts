@@ -5,7 +5,7 @@ import { withEarlierLeaves } from './earlier-data.ts';
 import { Layers } from './layers.ts';
 import { type LeafPages, LeafReader, type ReadLimits } from './leaf-reader.ts';
 import { type MappedSource, relativeTo } from './mapping.ts';
-import { readableLeaves } from './readable-leaves.ts';
+import { findName } from './readable-leaves.ts';
 
 /** The limits of a patch. Beyond them, the whole document is cheaper, because clients share its rendering. */
 export const PATCH_LIMITS: ReadLimits = { maxLeaves: 1000, maxBytes: 2 * 1024 * 1024 };
@@ -137,20 +137,11 @@ export class Difference {
       if (this.edits.has(relativeTo(path, below))) return;
       const winner = layers === null ? 0 : ((yield* layers.overlaysTo(path)).at(-1)?.winner ?? -1);
       const target = targets[winner];
-      if (target === undefined || !(yield* this.#hasLeaves(joinPath(target, path))))
-        return this.#set(path, null);
+      const first =
+        target === undefined ? null : yield* findName(this.#reader, this.#access, joinPath(target, path));
+      if (first === null) return this.#set(path, null);
       branches.add(path);
     }
-  }
-
-  *#hasLeaves(path: string): Steps<boolean> {
-    let isFound = false;
-    const until = (): boolean => {
-      isFound = true;
-      return true;
-    };
-    yield* readableLeaves(this.#reader, this.#access, { path, as: '', until });
-    return isFound;
   }
 
   /** `path` is relative to the targets. */

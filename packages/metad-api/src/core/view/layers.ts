@@ -4,7 +4,7 @@ import { compareUtf8, sorted } from '../sort.ts';
 import { StepMeter, type Steps } from '../steps.ts';
 import type { Access } from './access.ts';
 import type { LeafReader } from './leaf-reader.ts';
-import { nameBelow, readableLeaves } from './readable-leaves.ts';
+import { findName, nameBelow, readableLeaves } from './readable-leaves.ts';
 
 /** What one layer has at a path, after the rules. A list is a branch with exactly the keys 0 to n-1. */
 export type Shape = 'missing' | 'value' | 'list' | 'branch';
@@ -97,29 +97,14 @@ export class Layers {
 
   /** Finds the shape of the data at a path. The first leaf usually shows that a branch is not a list. */
   *shapeAt(path: string): Steps<Shape> {
-    const first = yield* this.#findName(path, () => true);
+    const first = yield* findName(this.#reader, this.#access, path);
     if (first === null) return 'missing';
     if (first === '') return 'value';
-    if (!INDEX.test(first) || (yield* this.#findName(joinPath(path, '/0'), () => true)) === null)
+    if (!INDEX.test(first) || (yield* findName(this.#reader, this.#access, joinPath(path, '/0'))) === null)
       return 'branch';
     const names = new ListDetector();
-    yield* this.#findName(path, (name) => !names.add(name));
+    yield* findName(this.#reader, this.#access, path, (name) => !names.add(name));
     return names.shape;
-  }
-
-  /**
-   * Returns the first name that matches among the readable children of a data path; null if none matches. A value at
-   * the path itself has the empty name.
-   */
-  *#findName(path: string, matches: (name: string) => boolean): Steps<string | null> {
-    let found: string | null = null;
-    const until = (leaf: string): boolean => {
-      const name = nameBelow(leaf, path);
-      if (found === null && matches(name)) found = name;
-      return found !== null;
-    };
-    yield* readableLeaves(this.#reader, this.#access, { path, as: '', until });
-    return found;
   }
 }
 

@@ -15,14 +15,18 @@ export const METADATA_LIMITS: ReadLimits = { maxLeaves: 500_000, maxBytes: 64 * 
 
 export type LeafPages = Pick<StateView, 'leavesPage' | 'tenantLookup'>;
 
-/** Which leaves to read, and their names in the response. */
-interface Source {
+/** The leaves at and below a stored path of a tree. */
+export interface Branch {
   readonly tree: TreeName;
   readonly path: string;
+  /** Selects leaves; null for all. */
+  readonly takes: ((leaf: string) => boolean) | null;
+}
+
+/** Which leaves to read, and their names in the response. */
+interface Source extends Branch {
   /** Replaces `path` at the start of each leaf path: '' for paths relative to `path`, null for unchanged paths. */
   readonly as: string | null;
-  /** Selects leaves; null for all. */
-  readonly takes: ((path: string) => boolean) | null;
   /**
    * Given a leaf that is not selected, returns an enclosing branch that contains no selected leaf. The reader skips
    * that branch.
@@ -142,14 +146,6 @@ export class LeafReader {
 /** The number of leaves that fit into one step if the next values are as long as those of the last page. */
 function pageLimit(averageCharacters: number): number {
   return Math.min(Math.max(1, Math.floor(MAX_STEP_CHARACTERS / averageCharacters)), MAX_PAGE_LEAVES);
-}
-
-/** The leaves at and below a stored path of a tree. */
-export interface Branch {
-  readonly tree: TreeName;
-  readonly path: string;
-  /** Selects leaves; null for all. */
-  readonly takes: ((leaf: string) => boolean) | null;
 }
 
 export function describeLimits({ maxLeaves, maxBytes }: ReadLimits): string {

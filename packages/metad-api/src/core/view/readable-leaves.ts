@@ -54,6 +54,26 @@ export function* readableLeaves(
   return concatenated(parts);
 }
 
+/**
+ * Returns the first name that matches among the readable children of a data path; null if none matches. A value at the
+ * path itself has the empty name.
+ */
+export function* findName(
+  reader: LeafReader,
+  access: Access | null,
+  path: string,
+  matches: (name: string) => boolean = () => true,
+): Steps<string | null> {
+  let found: string | null = null;
+  const until = (leaf: string): boolean => {
+    const name = nameBelow(leaf, path);
+    if (found === null && matches(name)) found = name;
+    return found !== null;
+  };
+  yield* readableLeaves(reader, access, { path, as: '', until });
+  return found;
+}
+
 /** Merges sorted lists. Each has a branch of its own, so no leaf of one list sorts between two leaves of another. */
 export function concatenated(parts: readonly (readonly Leaf[])[]): readonly Leaf[] {
   if (parts.length < 2) return parts[0] ?? [];

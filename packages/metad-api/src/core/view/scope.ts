@@ -1,5 +1,5 @@
 import { isAtOrBelow, ROOT } from '@metad/kv-store/internal';
-import type { Access } from './access.ts';
+import { Access } from './access.ts';
 import { bootAt, isSourcePath, seedPath } from './cloud-init.ts';
 import { type Entitlement, followsRanges, sharedSourceOf } from './entitlements.ts';
 import { type MappedSource, resolvePath, SELF } from './mapping.ts';
@@ -7,75 +7,45 @@ import { type MappedSource, resolvePath, SELF } from './mapping.ts';
 /**
  * Decides which changes of the data can change what one client sees at one path. Long polls, streams and the response
  * cache use it. It must agree with `metadata-read.ts`, which does the read.
+ *
+ * It is a class because most waiting clients have a scope of their own, and closures would double the size of each scope.
  */
-export interface QueryScope {
+export class QueryScope {
   /** Only changes at or below these paths matter. */
-  readonly interests: readonly string[];
-  /** Whether `shows` is true for every leaf at or below the interests. */
-  readonly showsAll: boolean;
-  /**
-   * The parts of the response that are merged from layers: several targets of one mapping key, of which later ones win.
-   */
-  readonly layered: readonly MappedSource[];
-  /** Whether the response would show a leaf of this tenant at `path`, apart from the parts that are merged from layers. */
-  shows(path: string, tenant?: string): boolean;
-  /** Whether the leaf is readable and in a layer. Then the other layers decide whether its change is visible. */
-  merges(path: string, tenant?: string): boolean;
-}
-
-const NOTHING: QueryScope = {
-  interests: [],
-  showsAll: true,
-  layered: [],
-  shows: () => false,
-  merges: () => false,
-};
-
-/**
- * Returns the scope of a client's request. `entitlement` has its rules and its mapping, and `path` is the canonical path
- * that it requests.
- */
-export function scopeOf(entitlement: Entitlement, path: string): QueryScope {
-  const { access } = entitlement;
-  if (access === null || bootAt(entitlement, path) !== null) return NOTHING;
-  return new DataScope(access, entitlement, path);
-}
-
-/**
- * This is a class because most waiting clients have a scope of their own, and closures would double the size of each
- * scope.
- */
-class DataScope implements QueryScope {
   readonly interests: readonly string[];
   readonly #access: Access;
   readonly #sources: readonly MappedSource[];
   /** With a mapping, the root shows the resolved mapping at `/self` instead of data with that name. */
   readonly #isMappedRoot: boolean;
 
-  constructor(access: Access, entitlement: Entitlement, path: string) {
+  constructor(access: Access, sources: readonly MappedSource[], isMappedRoot: boolean) {
     this.#access = access;
-    this.#isMappedRoot = path === ROOT && entitlement.mapping !== null;
-    this.#sources = sourcesOf(entitlement, this.#isMappedRoot ? SELF : path);
+    this.#sources = sources;
+    this.#isMappedRoot = isMappedRoot;
     // Watch the entire layers, because a leaf outside the requested path can turn a branch above that path into a list.
-    const readPaths = this.#isMappedRoot ? [ROOT] : this.#sources.flatMap(({ targets }) => targets);
+    const readPaths = isMappedRoot ? [ROOT] : sources.flatMap(({ targets }) => targets);
     this.interests = [...new Set(readPaths.flatMap((source) => access.searchPaths(source)))];
   }
 
+  /** Whether `shows` is true for every leaf at or below the interests. */
   get showsAll(): boolean {
     if (this.#isMappedRoot || this.#sources.some(isLayered)) return false;
     return this.interests.every((path) => this.#access.allowsAllBelow(path));
   }
 
+  /** The parts of the response that are merged from layers: several targets of one mapping key, of which later ones win. */
   get layered(): readonly MappedSource[] {
     return this.#sources.filter(isLayered);
   }
 
+  /** Whether the response would show this leaf of this tenant, apart from the parts that are merged from layers. */
   shows(leaf: string, tenant?: string): boolean {
     let isRead = this.#isMappedRoot && !isAtOrBelow(leaf, SELF);
     for (const source of this.#sources) isRead ||= !isLayered(source) && isIn(leaf, source);
     return isRead && this.#access.allows(leaf) && this.#access.admits(leaf, tenant);
   }
 
+  /** Whether the leaf is readable and in a layer. Then the other layers decide whether its change is visible. */
   merges(leaf: string, tenant?: string): boolean {
     return (
       this.#sources.some((source) => isLayered(source) && isIn(leaf, source)) &&
@@ -83,6 +53,16 @@ class DataScope implements QueryScope {
       this.#access.admits(leaf, tenant)
     );
   }
+}
+
+const NOTHING = new QueryScope(Access.ofRules([]), [], false);
+
+/** Returns the scope of a client's request for a canonical path. */
+export function scopeOf(entitlement: Entitlement, path: string): QueryScope {
+  const { access, mapping } = entitlement;
+  if (access === null || bootAt(entitlement, path) !== null) return NOTHING;
+  const isMappedRoot = path === ROOT && mapping !== null;
+  return new QueryScope(access, sourcesOf(entitlement, isMappedRoot ? SELF : path), isMappedRoot);
 }
 
 function isLayered({ targets }: MappedSource): boolean {
