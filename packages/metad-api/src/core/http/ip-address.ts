@@ -29,9 +29,6 @@ export function subnetOf(address: string): string {
   return ipaddr.IPv6.parse(canonical).parts.slice(0, 4).join(':');
 }
 
-/** Returns the canonical address of the client that sent a request, or null if it cannot be determined. */
-export type ClientIp = (peerAddress: string | undefined, forwardedFor: string | undefined) => string | null;
-
 interface ProxySettings {
   readonly xff: boolean;
   /** Addresses and ranges. An empty list means the proxies on this machine. */
@@ -49,97 +46,86 @@ const MAX_ELEMENTS = 32;
 /** The proxies that are trusted by default. Any other machine on the network could forge the header. */
 const THIS_MACHINE = ['127.0.0.0/8', '::1'];
 
-/**
- * Returns a function that finds the client's address from the connection and `X-Forwarded-For`. Throws a RangeError
- * when `trustedProxies` contains something other than addresses and ranges.
- *
- * Clients can write anything into X-Forwarded-For, and each proxy appends the address that it was called from. So the
- * client is the right-most address that is not a trusted proxy. If all addresses are trusted, the client may have
- * written the header itself, and is unknown.
- */
-export function createClientIp(settings: ProxySettings): ClientIp {
-  const trusted = trustedPrefixes(settings);
-  const peerOf = createPeerReader(trusted);
-  const headers = new BoundedCache<string | null>({ maxWeight: MAX_REMEMBERED });
-
-  return (peerAddress, forwardedFor) => {
-    if (peerAddress === undefined) return null;
-    const peer = peerOf(peerAddress);
-    if (!settings.xff || forwardedFor === undefined || !peer.isTrusted) return peer.address;
-    const client = readIpv4Peer(forwardedFor, trusted);
-    if (client !== null) return client.isTrusted ? null : client.address;
-    const forwarded = remembered(headers, forwardedFor, (header) => rightMostUntrusted(header, trusted));
-    return forwarded === '' ? peer.address : forwarded;
-  };
-}
-
-/**
- * Returns a function that says whether an address is that of a trusted proxy, whose connections carry the requests of many
- * clients. Throws a RangeError like `createClientIp`.
- */
-export function createProxyCheck(settings: ProxySettings): (peerAddress: string) => boolean {
-  if (!settings.xff) return () => false;
-  const peerOf = createPeerReader(trustedPrefixes(settings));
-  return (peerAddress) => peerOf(peerAddress).isTrusted;
-}
-
-/**
- * Returns a function that says whether a request comes from the client itself: the peer, and every address in
- * `X-Forwarded-For` after the first, must be a trusted proxy. If the client only forwards another sender's request, as
- * an open proxy does, its own address comes later in the header. Throws a RangeError like `createClientIp`.
- */
-export function createForwardCheck(
-  settings: ProxySettings,
-): (peerAddress: string | undefined, forwardedFor: string | undefined) => boolean {
-  const isProxy = createProxyCheck(settings);
-  return (peerAddress = '', forwardedFor) => {
-    if (forwardedFor === undefined) return true;
-    const [, ...forwarders] = forwardedFor.split(',').filter((element) => element.trim() !== '');
-    return (
-      forwarders.length < MAX_ELEMENTS &&
-      [...forwarders, peerAddress].every((address) => isProxy(address.trim()))
-    );
-  };
-}
-
-interface TrustedProxies {
-  readonly prefixes: readonly Prefix[];
-  /** The IPv4 prefixes as numbers: the first address and the number of addresses. */
-  readonly ranges: readonly { readonly first: number; readonly size: number }[];
-}
-
-function trustedPrefixes({ trustedProxies }: ProxySettings): TrustedProxies {
-  const prefixes = (trustedProxies.length > 0 ? trustedProxies : THIS_MACHINE).map(parsePrefix);
-  const ranges = prefixes.flatMap(([address, bits]) => {
-    const [number, size] = [ipv4Number(address.toString()), 2 ** (32 - bits)];
-    return number < 0 ? [] : [{ first: number - (number % size), size }];
-  });
-  return { prefixes, ranges };
-}
-
 /** The remote end of a connection. */
 interface Peer {
   readonly address: string | null;
   readonly isTrusted: boolean;
 }
 
-function createPeerReader(trusted: TrustedProxies): (text: string) => Peer {
-  const peers = new BoundedCache<Peer>({ maxWeight: MAX_REMEMBERED });
-  const read = (text: string): Peer => readPeer(text, trusted);
-  return (text) => readIpv4Peer(text, trusted) ?? remembered(peers, text, read);
-}
+/** The proxies whose `X-Forwarded-For` identifies a client. */
+export class TrustedProxies {
+  readonly #xff: boolean;
+  readonly #prefixes: readonly Prefix[];
+  /** The IPv4 prefixes as numbers: the first address and the number of addresses. */
+  readonly #ranges: readonly { readonly first: number; readonly size: number }[];
+  readonly #peers = new BoundedCache<Peer>({ maxWeight: MAX_REMEMBERED });
+  readonly #headers = new BoundedCache<string | null>({ maxWeight: MAX_REMEMBERED });
 
-/**
- * Parses an IPv4 address and checks whether it is trusted. Returns null for any other text. This code runs for every
- * read. It uses no cache, because a large fleet would overflow the cache, which is then slower.
- */
-function readIpv4Peer(text: string, { ranges }: TrustedProxies): Peer | null {
-  const address = text.startsWith(MAPPED) ? text.slice(MAPPED.length) : text;
-  const number = ipv4Number(address);
-  if (number < 0) return null;
-  for (const { first, size } of ranges)
-    if (number >= first && number < first + size) return { address, isTrusted: true };
-  return { address, isTrusted: false };
+  /** Throws a RangeError when `trustedProxies` contains something other than addresses and ranges. */
+  constructor({ xff, trustedProxies }: ProxySettings) {
+    this.#xff = xff;
+    this.#prefixes = (trustedProxies.length > 0 ? trustedProxies : THIS_MACHINE).map(parsePrefix);
+    this.#ranges = this.#prefixes.flatMap(([address, bits]) => {
+      const [number, size] = [ipv4Number(address.toString()), 2 ** (32 - bits)];
+      return number < 0 ? [] : [{ first: number - (number % size), size }];
+    });
+  }
+
+  /** Whether an address is that of a trusted proxy, whose connections carry the requests of many clients. */
+  has(address: string): boolean {
+    return this.#xff && this.#readPeer(address).isTrusted;
+  }
+
+  /**
+   * Whether every address in `X-Forwarded-For` after the first is that of a trusted proxy. If the client only forwards
+   * another sender's request, as an open proxy does, its own address comes later in the header.
+   */
+  hasAllForwarders(forwardedFor: string): boolean {
+    if (!forwardedFor.includes(',')) return true;
+    const [, ...forwarders] = forwardedFor.split(',').filter((element) => element.trim() !== '');
+    return forwarders.length < MAX_ELEMENTS && forwarders.every((address) => this.has(address.trim()));
+  }
+
+  /**
+   * Returns the canonical address of the client that sent a request, or null if it cannot be determined.
+   *
+   * Clients can write anything into X-Forwarded-For, and each proxy appends the address that it was called from. So the
+   * client is the right-most address that is not a trusted proxy. If all addresses are trusted, the client may have
+   * written the header itself, and is unknown.
+   */
+  clientIp(peerAddress: string | undefined, forwardedFor?: string): string | null {
+    if (peerAddress === undefined) return null;
+    const peer = this.#readPeer(peerAddress);
+    if (!this.#xff || forwardedFor === undefined || !peer.isTrusted) return peer.address;
+    const client = this.#readIpv4Peer(forwardedFor);
+    if (client !== null) return client.isTrusted ? null : client.address;
+    const forwarded = remembered(this.#headers, forwardedFor, (header) =>
+      rightMostUntrusted(header, this.#prefixes),
+    );
+    return forwarded === '' ? peer.address : forwarded;
+  }
+
+  #readPeer(text: string): Peer {
+    return this.#readIpv4Peer(text) ?? remembered(this.#peers, text, this.#readOtherPeer);
+  }
+
+  /**
+   * Parses an IPv4 address and checks whether it is trusted. Returns null for any other text. This code runs for every
+   * read. It uses no cache, because a large fleet would overflow the cache, which is then slower.
+   */
+  #readIpv4Peer(text: string): Peer | null {
+    const address = text.startsWith(MAPPED) ? text.slice(MAPPED.length) : text;
+    const number = ipv4Number(address);
+    if (number < 0) return null;
+    for (const { first, size } of this.#ranges)
+      if (number >= first && number < first + size) return { address, isTrusted: true };
+    return { address, isTrusted: false };
+  }
+
+  readonly #readOtherPeer = (text: string): Peer => {
+    const address = readAddress(text);
+    return { address, isTrusted: address !== null && isTrusted(address, this.#prefixes) };
+  };
 }
 
 /** The value of a canonical IPv4 address; -1 for any other text. */
@@ -160,11 +146,6 @@ function ipv4Number(text: string): number {
   return dots === 3 && octet >= 0 ? number * 256 + octet : -1;
 }
 
-function readPeer(text: string, trusted: TrustedProxies): Peer {
-  const address = readAddress(text);
-  return { address, isTrusted: address !== null && isTrusted(address, trusted) };
-}
-
 function remembered<T>(cache: BoundedCache<T>, text: string, read: (text: string) => T): T {
   const known = cache.get(text);
   if (known !== undefined) return known;
@@ -177,7 +158,7 @@ function remembered<T>(cache: BoundedCache<T>, text: string, read: (text: string
  * Returns the right-most address that is not trusted, or null if there is none or it is malformed. Returns the empty
  * string if the header has no elements. Empty elements are ignored.
  */
-function rightMostUntrusted(header: string, trusted: TrustedProxies): string | null {
+function rightMostUntrusted(header: string, trusted: readonly Prefix[]): string | null {
   let rest = header;
   let isEmpty = true;
   for (let count = 0; count < MAX_ELEMENTS; count += 1) {
@@ -229,7 +210,7 @@ export function readPrefix(text: string): Prefix | null {
   return given >= 0 && given <= bits ? [parsed, given] : null;
 }
 
-function isTrusted(address: string, { prefixes }: TrustedProxies): boolean {
+function isTrusted(address: string, prefixes: readonly Prefix[]): boolean {
   const parsed = ipaddr.parse(address);
   return prefixes.some(([network, bits]) => parsed.kind() === network.kind() && parsed.match(network, bits));
 }

@@ -2,7 +2,7 @@ import type { Version } from '@metad/kv-store';
 import { DEFAULT_NETWORK } from '@metad/kv-store/internal';
 import type { Sender } from '../http/api-request.ts';
 import { inNetwork } from '../http/client-name.ts';
-import { type ClientIp, createClientIp, createForwardCheck, createProxyCheck } from '../http/ip-address.ts';
+import { TrustedProxies } from '../http/ip-address.ts';
 import type { Problem } from '../http/problem.ts';
 import type { MetadSettings } from '../settings.ts';
 import type { Owner } from './owners.ts';
@@ -74,34 +74,30 @@ export const UNTRUSTED_HOP = refusedProxy(
  * `vm/callers` extends this class with networks, gateways and OpenStack.
  */
 export class AddressCallers {
-  readonly #clientIp: ClientIp;
-  readonly #isTrusted: (peerAddress: string) => boolean;
-  readonly #hasOnlyProxies: ReturnType<typeof createForwardCheck>;
+  readonly #proxies: TrustedProxies;
 
   constructor(settings: MetadSettings) {
-    this.#clientIp = createClientIp(settings);
-    this.#isTrusted = createProxyCheck(settings);
-    this.#hasOnlyProxies = createForwardCheck(settings);
+    this.#proxies = new TrustedProxies(settings);
   }
 
   identify(request: Sender): Caller {
     const { peerAddress = '' } = request;
     const forwardedFor = request.header('x-forwarded-for');
-    if (forwardedFor !== undefined && this.#isTrusted(peerAddress))
-      return !forwardedFor.includes(',') || this.#hasOnlyProxies(peerAddress, forwardedFor)
-        ? { client: this.#clientIp(peerAddress, forwardedFor), via: 'forwarded' }
+    if (forwardedFor !== undefined && this.#proxies.has(peerAddress))
+      return this.#proxies.hasAllForwarders(forwardedFor)
+        ? { client: this.#proxies.clientIp(peerAddress, forwardedFor), via: 'forwarded' }
         : UNTRUSTED_HOP;
     return isForwarded(request) ? UNTRUSTED_PROXY : { client: this.peer(peerAddress), via: 'connection' };
   }
 
   /** The client at the other end of a connection. */
   peer(peerAddress: string | undefined, listener = DEFAULT_NETWORK): string | null {
-    const address = this.#clientIp(peerAddress, undefined);
+    const address = this.#proxies.clientIp(peerAddress);
     return address && inNetwork(address, listener);
   }
 
   /** Whether a connection to the metadata port carries the requests of many clients. */
   isProxy(peerAddress: string): boolean {
-    return this.#isTrusted(peerAddress);
+    return this.#proxies.has(peerAddress);
   }
 }

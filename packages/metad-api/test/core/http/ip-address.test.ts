@@ -1,7 +1,12 @@
 import * as fc from 'fast-check';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { BoundedCache } from '../../../src/core/bounded-cache.ts';
-import { canonicalAddress, createClientIp } from '../../../src/core/http/ip-address.ts';
+import { canonicalAddress, TrustedProxies } from '../../../src/core/http/ip-address.ts';
+
+function createClientIp(settings: ConstructorParameters<typeof TrustedProxies>[0]) {
+  const proxies = new TrustedProxies(settings);
+  return proxies.clientIp.bind(proxies);
+}
 
 describe('the canonical spelling of an address', () => {
   test.each([
