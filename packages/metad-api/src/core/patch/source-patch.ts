@@ -86,7 +86,7 @@ function changesOf(part: Part, { access, since, feed, pages: { shared } }: Readi
   const known = shared.changes.get(key);
   if (known !== undefined) return known;
   const existed = new Map<string, boolean>();
-  feed.someLeaf(searched, since, (leaf, hasAppeared, changedAt, tenant) => {
+  feed.someLeaf(searched, since, (leaf, hasAppeared, tenant, changedAt) => {
     if (changedAt > shared.version) return true;
     if (!access.admits(leaf, tenant)) return false;
     if (!existed.has(leaf) && !(hidesSelf && isAtOrBelow(leaf, SELF))) existed.set(leaf, !hasAppeared);

@@ -7,8 +7,8 @@ type DataChange = Extract<Change, { type: 'data' }>;
 export type LeafVisitor = (
   leaf: string,
   hasAppeared: boolean,
+  tenant: string | undefined,
   changedAt: Version,
-  tenant?: string,
 ) => boolean;
 
 /** A change with more leaves gets an index when it is first searched. */
@@ -21,14 +21,14 @@ const indexes = new WeakMap<DataChange, readonly number[]>();
 export function someLeafAt(change: DataChange, path: string, matches: LeafVisitor): boolean {
   const { paths, appeared, version, tenant } = change;
   if (paths.length <= MAX_SCANNED_LEAVES)
-    return paths.some((leaf, i) => isAtOrBelow(leaf, path) && matches(leaf, i < appeared, version, tenant));
+    return paths.some((leaf, i) => isAtOrBelow(leaf, path) && matches(leaf, i < appeared, tenant, version));
   const index = indexes.get(change) ?? indexOf(change);
   const start = keyOf(path);
   for (let at = firstIndexWhere(index, (i) => keyOf(paths[i] ?? '') >= start); at < index.length; at += 1) {
     const i = index[at] ?? 0;
     const leaf = paths[i] ?? '';
     if (!isAtOrBelow(leaf, path)) break;
-    if (matches(leaf, i < appeared, version, tenant)) return true;
+    if (matches(leaf, i < appeared, tenant, version)) return true;
   }
   return false;
 }

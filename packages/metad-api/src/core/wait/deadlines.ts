@@ -37,7 +37,6 @@ export class Deadlines<T extends Timed> {
   readonly #clock: Clock;
   readonly #onExpired: (item: T) => void;
   readonly #slots = new Map<number, Set<T>>();
-  #count = 0;
   /** All earlier slots have expired. */
   #nextSlot = 0;
   #stopTimer: (() => void) | null = null;
@@ -58,18 +57,18 @@ export class Deadlines<T extends Timed> {
     const slot = Math.max(Math.ceil((now + afterMs) / SLOT_MS), this.#nextSlot);
     this.#slots.getOrInsertComputed(slot, () => new Set()).add(item);
     item.deadlineSlot = slot;
-    this.#count += 1;
   }
 
   delete(item: T): void {
     const slot = item.deadlineSlot;
     if (slot === null) return;
     item.deadlineSlot = null;
-    this.#count -= 1;
     const items = this.#slots.get(slot);
     items?.delete(item);
     if (items?.size === 0) this.#slots.delete(slot);
-    this.#stopWhenIdle();
+    if (this.#slots.size > 0) return;
+    this.#stopTimer?.();
+    this.#stopTimer = null;
   }
 
   #expire(): void {
@@ -84,11 +83,5 @@ export class Deadlines<T extends Timed> {
       this.delete(item);
       this.#onExpired(item);
     }
-  }
-
-  #stopWhenIdle(): void {
-    if (this.#count > 0) return;
-    this.#stopTimer?.();
-    this.#stopTimer = null;
   }
 }

@@ -9,7 +9,6 @@ import type { Entitlement } from '../view/entitlements.ts';
 import { type LeafPages, LeafReader, METADATA_LIMITS } from '../view/leaf-reader.ts';
 import { readMetadataAtOnce } from '../view/metadata-read.ts';
 import { mappingPart, type QueryScope, scopeOf } from '../view/scope.ts';
-import type { ChangeFeed } from './change-feed.ts';
 
 /**
  * The two views to compare. A client saw `path` at version `since` under the entitlement `before`. It now sees the path
@@ -40,15 +39,6 @@ export interface DataChanges {
     since: Version,
     isSeen: (leaf: string, hasAppeared: boolean, tenant?: string) => boolean,
   ): boolean;
-}
-
-/** Returns the changes that the feed has published, for a view at `version`. The feed must cover each `since`. */
-export function publishedChanges(feed: ChangeFeed, version: Version): DataChanges {
-  return {
-    isAhead: version > feed.publishedVersion,
-    someLeaf: (interests, since, isSeen) =>
-      feed.someLeaf(interests, since, (leaf, hasAppeared, _, tenant) => isSeen(leaf, hasAppeared, tenant)),
-  };
 }
 
 /**

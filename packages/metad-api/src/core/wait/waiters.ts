@@ -10,7 +10,7 @@ import { dependsOn } from '../view/scope.ts';
 import type { ChangeFeed } from './change-feed.ts';
 import type { NamedChange } from './change-window.ts';
 import { type Clock, Deadlines } from './deadlines.ts';
-import { type ComparisonResult, EntitlementComparison, publishedChanges } from './entitlement-comparison.ts';
+import { type ComparisonResult, EntitlementComparison } from './entitlement-comparison.ts';
 import { mayFollowHandover, mayHaveOtherName } from './handover.ts';
 import { Notifications } from './notifications.ts';
 import type { WaitEnd, WaitListener, WaitOptions, WaitQuery, Watch } from './watch.ts';
@@ -153,11 +153,18 @@ export class Waiters {
     }
   }
 
-  #check(query: WaitQuery, since: Version | null, idle: Watch | null): InitialCheck {
-    return (
-      this.#checkByStamps(query, since, idle) ??
-      this.#feed.read((view, version) => this.#checkInView(query, since ?? version, { view, version }))
-    );
+  #check(query: WaitQuery, seen: Version | null, idle: Watch | null): InitialCheck {
+    const known = this.#checkByStamps(query, seen, idle);
+    if (known !== null) return known;
+    const { client, path, namedBy, hasEnvelope } = query;
+    return this.#feed.read((view, version) => {
+      const since = seen ?? version;
+      const entitlement = client.entitlementIn(view);
+      const result = this.#feed.covers(since)
+        ? this.#compareSince({ view, version, since, client, path, namedBy, hasEnvelope, entitlement })
+        : 'changed';
+      return { entitlement, version, since, result };
+    });
   }
 
   /**
@@ -185,36 +192,25 @@ export class Waiters {
     return isSame ? { entitlement, version, since, result: 'same' } : null;
   }
 
-  #checkInView(
-    { client, path, namedBy, hasEnvelope = false }: WaitQuery,
-    since: Version,
-    at: { readonly view: StateView; readonly version: Version },
-  ): InitialCheck {
-    const { version } = at;
-    const entitlement = client.entitlementIn(at.view);
-    const result = this.#feed.covers(since)
-      ? this.#compareSince({ ...at, since, client, path, namedBy, hasEnvelope, entitlement })
-      : 'changed';
-    return { entitlement, version, since, result };
-  }
-
   /** Whether a change published after `since` affects the client. */
   #compareSince(query: QueryInView): ComparisonResult {
     const { since, path, entitlement, view, version } = query;
     if (mayFollowHandover(query, since, { view, feed: this.#feed })) return 'changed';
     const before = this.#mayHaveNewEntitlement(query, since) ? this.#entitlementBefore(query) : entitlement;
     if (before === null || hasOtherAccess(query, { before, after: entitlement })) return 'changed';
-    const comparison = new EntitlementComparison(
-      view,
-      publishedChanges(this.#feed, version),
-      this.#bootViews,
-    );
-    const result = comparison.compare({ path, since, before, after: entitlement });
+    const result = this.#comparisonIn(view, version).compare({ path, since, before, after: entitlement });
     // An unpublished change may have given the sender another client name. That change need not list the new name, so
     // `#onChanges` would not find the watch. An undecided watch is checked again after the change is published.
     const mayBeRenamed =
       query.namedBy !== undefined && version > Math.max(since, this.#feed.publishedVersion);
     return result === 'same' && mayBeRenamed ? 'undecided' : result;
+  }
+
+  /** The feed must cover the version since which each client is compared. */
+  #comparisonIn(view: StateView, version: Version): EntitlementComparison {
+    const feed = this.#feed;
+    const changes = { isAhead: version > feed.publishedVersion, someLeaf: feed.someLeaf.bind(feed) };
+    return new EntitlementComparison(view, changes, this.#bootViews);
   }
 
   /** Whether a change after `since`, up to `until`, may have given the client another entitlement at its path. */
@@ -339,11 +335,7 @@ export class Waiters {
     this.#feed.read((view, version) => {
       // The effect of an unpublished change cannot be distinguished from a difference between the entitlements.
       if (version > this.#feed.publishedVersion) return this.#giveUpIfLate();
-      const comparison = new EntitlementComparison(
-        view,
-        publishedChanges(this.#feed, version),
-        this.#bootViews,
-      );
+      const comparison = this.#comparisonIn(view, version);
       this.#decidedAt = this.#clock.now();
       for (const [watch, since] of this.#undecided) {
         const entitlement = watch.client.entitlementIn(view);
