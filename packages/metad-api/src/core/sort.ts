@@ -46,7 +46,7 @@ export function* sorted<T>(items: readonly T[], compare: Compare<T>): Steps<read
   let runs: (readonly T[])[] = [];
   let start = 0;
   for (let i = 1; i < items.length; i += 1) {
-    if (isAfter(items[i - 1], items[i], compare)) {
+    if (compare(items[i - 1] as T, items[i] as T) > 0) {
       runs.push(items.slice(start, i));
       start = i;
     }
@@ -54,25 +54,20 @@ export function* sorted<T>(items: readonly T[], compare: Compare<T>): Steps<read
   }
   if (start === 0) return items;
   runs.push(items.slice(start));
-  while (runs.length > 1) runs = yield* mergePairs(runs, compare, meter);
+  while (runs.length > 1) {
+    const merged: (readonly T[])[] = [];
+    for (let i = 0; i < runs.length; i += 2) {
+      const [one = [], other] = runs.slice(i, i + 2);
+      merged.push(other === undefined ? one : yield* merge(one, other, compare, meter));
+    }
+    runs = merged;
+  }
   return runs[0] ?? items;
 }
 
-function* mergePairs<T>(
-  runs: readonly (readonly T[])[],
-  compare: Compare<T>,
-  meter: StepMeter,
-): Steps<(readonly T[])[]> {
-  const merged: (readonly T[])[] = [];
-  for (let i = 0; i < runs.length; i += 2) {
-    const [one = [], other = []] = runs.slice(i, i + 2);
-    merged.push(other.length === 0 ? one : yield* merge([one, other], compare, meter));
-  }
-  return merged;
-}
-
 function* merge<T>(
-  [one, other]: readonly [readonly T[], readonly T[]],
+  one: readonly T[],
+  other: readonly T[],
   compare: Compare<T>,
   meter: StepMeter,
 ): Steps<T[]> {
@@ -80,17 +75,9 @@ function* merge<T>(
   let i = 0;
   let j = 0;
   while (i < one.length || j < other.length) {
-    const [a, b] = [one[i], other[j]];
-    const next = a === undefined || (b !== undefined && isAfter(a, b, compare)) ? b : a;
-    if (next === undefined) break;
-    if (next === a) i += 1;
-    else j += 1;
-    merged.push(next);
+    const isOtherNext = i === one.length || (j < other.length && compare(one[i] as T, other[j] as T) > 0);
+    merged.push((isOtherNext ? other[j++] : one[i++]) as T);
     if (meter.shouldYieldAfter(1)) yield;
   }
   return merged;
-}
-
-function isAfter<T>(a: T | undefined, b: T | undefined, compare: Compare<T>): boolean {
-  return a !== undefined && b !== undefined && compare(a, b) > 0;
 }

@@ -71,14 +71,11 @@ export class Exchange {
   /** Time of `performance.now()`, in milliseconds. */
   readonly startedAt = performance.now();
 
-  constructor(
-    observer: Observer,
-    request: { readonly id: string; readonly app: RequestReport['app']; readonly method: string },
-  ) {
-    this.requestId = request.id;
+  constructor(observer: Observer, requestId: string, app: RequestReport['app'], method: string) {
+    this.requestId = requestId;
     this.#observer = observer;
-    this.#app = request.app;
-    this.#method = request.method;
+    this.#app = app;
+    this.#method = method;
   }
 
   end(route: string, status: number): void {
@@ -119,7 +116,7 @@ export class Observer {
   }
 
   begin(app: RequestReport['app'], method: string): Exchange {
-    return new Exchange(this, { id: this.#nextId(), app, method });
+    return new Exchange(this, this.#nextId(), app, method);
   }
 }
 

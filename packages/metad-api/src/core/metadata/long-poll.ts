@@ -1,15 +1,16 @@
 import type { Answer } from '../http/answer.ts';
 import type { Budget, Share } from '../http/budget.ts';
+import { VERSION_HEADER } from '../http/headers.ts';
 import { CLIENT_GONE, type Problem, unavailable } from '../http/problem.ts';
 import { readVersion } from '../http/query-options.ts';
 import { refusesStale } from '../http/stale.ts';
+import { warningHeaders } from '../http/warning-list.ts';
 import { checkInTurn, type FreshnessResult } from '../read/freshness.ts';
 import { errorAnswer } from '../render/error-answer.ts';
 import type { WaitEnd, WaitListener, Watch } from '../wait/watch.ts';
 import type { Admission } from './admission.ts';
 import { accountOf } from './budget-accounts.ts';
 import type { GuestReader, Read, ReaderParts } from './guest-reader.ts';
-import { IGNORED_VERSION } from './mistake-fields.ts';
 import type { Reply } from './pending-response.ts';
 import { isConfdPoll } from './request-kinds.ts';
 import type { OpenRequest } from './request-recorder.ts';
@@ -20,6 +21,12 @@ import type { OpenRequest } from './request-recorder.ts';
  * request forever does no harm.
  */
 const PRESENT_STATE_WAIT_MS = 1000;
+
+const IGNORED_VERSION = Object.entries(
+  warningHeaders([
+    `the version in this long poll is not understood, so it waits for at most one second; pass wait=true, and the ${VERSION_HEADER} of the previous response as prev_version (with patch=true, its cursor as base)`,
+  ]),
+).flat();
 
 export interface PollParts extends ReaderParts {
   readonly admission: Admission;

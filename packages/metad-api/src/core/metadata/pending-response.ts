@@ -3,7 +3,13 @@ import { isAtOrBelow } from '@metad/kv-store/internal';
 import { assert } from '@metad/raft-core';
 import { type Answer, CONNECTION_RESET, withFields } from '../http/answer.ts';
 import type { ApiRequest, EventSink, ResponseWriter } from '../http/api-request.ts';
-import { type CrossOrigin, ERROR_HEADER, LAST_STATE_HEADER, STALE_HEADER } from '../http/headers.ts';
+import {
+  type CrossOrigin,
+  ERROR_HEADER,
+  LAST_STATE_HEADER,
+  PORT_HEADER,
+  STALE_HEADER,
+} from '../http/headers.ts';
 import { type Exchange, isHeldRoute, STREAM_ROUTE, waitRoute } from '../http/observer.ts';
 import { notReached, type Problem, problemOfError, REASSIGNED, STATUS_OF } from '../http/problem.ts';
 import { parseTarget } from '../http/target.ts';
@@ -19,7 +25,6 @@ import type { Caller } from '../view/caller.ts';
 import type { Client } from '../view/client.ts';
 import { FAVICON, SELF } from '../view/mapping.ts';
 import { inEnvelope } from './envelope.ts';
-import { WRONG_PORT } from './mistake-fields.ts';
 import type { OpenPermits } from './open-permits.ts';
 import type { Permit, PermitEnd, PermitParts, Permits } from './permits.ts';
 import { type ReadOptions, readOptions } from './read-options.ts';
@@ -70,7 +75,7 @@ export class PendingResponse implements ObservedRequest {
   copy: ClientCopy | null = null;
   /** The outcome of a read barrier that began after the request. After a failed one, the response is marked as stale. */
   barrier: 'passed' | 'failed' | null = null;
-  /** Additional header fields: see mistake-fields.ts. */
+  /** Header fields that point out a client's mistake. The status and the body stay as in the original Metad. */
   mistakeFields: readonly string[] | null;
   access: ReadNotes['access'] = null;
   sameSince: ReadNotes['sameSince'] = null;
@@ -381,6 +386,8 @@ export class PendingResponse implements ObservedRequest {
 }
 
 const NO_FIELDS: readonly string[] = [];
+/** For a path of the manage API. */
+const WRONG_PORT = [PORT_HEADER, 'metadata'];
 
 function isDenial({ status }: Answer): boolean {
   return status === STATUS_OF.unauthorized || status === STATUS_OF.forbidden;

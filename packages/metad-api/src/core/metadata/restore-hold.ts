@@ -1,10 +1,10 @@
 import { type Setting, writeOf } from '@metad/kv-store';
 import { HOLD_SETTING, type SettingsReader } from '@metad/kv-store/internal';
 import type { UnconfirmedRestore } from '../../client/cluster-status.ts';
-import { type Problem, unavailable } from '../../core/http/problem.ts';
-import type { Replica } from '../../core/replica.ts';
-import type { ChangeFeed } from '../../core/wait/change-feed.ts';
-import type { Clock } from '../../core/wait/deadlines.ts';
+import { type Problem, unavailable } from '../http/problem.ts';
+import type { Replica } from '../replica.ts';
+import type { ChangeFeed } from '../wait/change-feed.ts';
+import type { Clock } from '../wait/deadlines.ts';
 
 export const CONFIRM_RESTORE = { type: 'setSettings', settings: [[HOLD_SETTING, '']] } as const;
 

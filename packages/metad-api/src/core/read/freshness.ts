@@ -163,7 +163,7 @@ export class Freshness {
     end: Extract<WaitEnd, 'changed' | 'timedOut'>,
   ): FreshnessResult {
     const needsBarrier = consistency === 'linearizable' && end === 'timedOut';
-    return needsBarrier ? this.#beginBarrier().outcome : this.ensureLag(maxLagMs);
+    return needsBarrier ? this.passBarrier() : this.ensureLag(maxLagMs);
   }
 
   /**
@@ -181,7 +181,7 @@ export class Freshness {
         `this node has no leader and may be more than ${maxLagMs} ms behind, which is the maximum allowed lag; try another node`,
       );
     const barrier = this.#barrier;
-    return (barrier !== null && barrier.begunAt >= oldest ? barrier : this.#beginBarrier()).outcome;
+    return barrier !== null && barrier.begunAt >= oldest ? barrier.outcome : this.passBarrier();
   }
 
   /**
@@ -215,17 +215,12 @@ export class Freshness {
 
   /** Waits until this node shows everything that was committed before the call. Returns a problem, or null on success. */
   passBarrier(): Promise<Problem | null> {
-    return this.#beginBarrier().outcome;
-  }
-
-  #beginBarrier(): Barrier {
     const begunAt = this.#staleness.now();
-    const outcome = this.#passBarrier(begunAt).finally(() => {
-      if (this.#barrier === barrier) this.#barrier = null;
+    const outcome: Promise<Problem | null> = this.#passBarrier(begunAt).finally(() => {
+      if (this.#barrier?.outcome === outcome) this.#barrier = null;
     });
-    const barrier: Barrier = { begunAt, outcome };
-    this.#barrier = barrier;
-    return barrier;
+    this.#barrier = { begunAt, outcome };
+    return outcome;
   }
 
   async #passBarrier(begunAt: number): Promise<Problem | null> {

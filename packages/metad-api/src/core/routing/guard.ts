@@ -1,5 +1,5 @@
 import { hash, timingSafeEqual } from 'node:crypto';
-import { isIPv4, isIPv6 } from 'node:net';
+import { isIP } from 'node:net';
 import {
   ADMIN,
   allows,
@@ -73,7 +73,7 @@ export function createGuard({
   return (request) => {
     const host = request.header('host');
     const origin = request.header('origin');
-    if (origin !== undefined && hostOf(origin) !== host?.toLowerCase()) {
+    if (origin !== undefined && (URL.parse(origin)?.host ?? null) !== host?.toLowerCase()) {
       const message = `requests from Web pages of another origin (${origin}) are refused`;
       return { reason: 'forbidden', message };
     }
@@ -107,12 +107,8 @@ function unknownHost(name: string, port: string): Problem {
   return { reason: 'forbidden', message };
 }
 
-function hostOf(origin: string): string | null {
-  return URL.canParse(origin) ? new URL(origin).host : null;
-}
-
 function isLocal(name: string): boolean {
-  return isIPv4(name) || isIPv6(name) || name === 'localhost' || name.endsWith('.localhost');
+  return isIP(name) !== 0 || name === 'localhost' || name.endsWith('.localhost');
 }
 
 /** Returns the name or address in a `Host` header: in lower case, without port, brackets and final dot. */

@@ -1,10 +1,10 @@
 import { createRoute } from '@hono/zod-openapi';
-import type { ManageParts } from '../../../core/manage/base/common.ts';
-import { WRITE_REQUEST, WRITE_RESPONSES, write } from '../../../core/manage/write/write.ts';
-import { addRoute } from '../../../core/routing/add-route.ts';
-import type { PortApp } from '../../../core/routing/context.ts';
-import { needs } from '../../../core/routing/schemas.ts';
 import { CONFIRM_RESTORE } from '../../metadata/restore-hold.ts';
+import { addRoute } from '../../routing/add-route.ts';
+import type { PortApp } from '../../routing/context.ts';
+import { needs } from '../../routing/schemas.ts';
+import type { ManageParts } from '../base/common.ts';
+import { WRITE_REQUEST, WRITE_RESPONSES, write } from '../write/write.ts';
 
 /** `/v1/restore-hold`: see `RestoreHold`. The status of a node shows whether the cluster has a hold. */
 export function restoreRoute(app: PortApp, parts: ManageParts): void {
