@@ -2,7 +2,7 @@ import { isMacClient } from '@metad/kv-store/internal';
 import { onTestFinished } from 'vitest';
 import { waitFor } from '../../../../test/harness/wait-for.ts';
 import { type Answer, wireFormOf } from '../../src/core/http/answer.ts';
-import type { ApiRequest, BudgetAccountOf } from '../../src/core/http/api-request.ts';
+import { type ApiRequest, accountOfPeer, type BudgetAccountOf } from '../../src/core/http/api-request.ts';
 import { REQUEST_ID_HEADER } from '../../src/core/http/headers.ts';
 import { urlOf } from '../../src/core/routing/node-listener.ts';
 import { apiRequestOf } from '../../src/core/routing/web-request-adapter.ts';
@@ -198,8 +198,13 @@ export function requestOf(
   more: { readonly accountOf?: BudgetAccountOf; readonly whenAnswered?: Promise<unknown> } = {},
 ): ApiRequest {
   const { client = '10.1.0.1' } = sent;
-  if (!isMacClient(client))
-    return apiRequestOf(webRequestOf(sent), { target: path, peerAddress: client, ...more });
+  if (!isMacClient(client)) {
+    const { accountOf = accountOfPeer, whenAnswered } = more;
+    const request = Object.assign(apiRequestOf(webRequestOf(sent), path, whenAnswered), {
+      peerAddress: client,
+    });
+    return Object.defineProperty(request, 'claimant', { get: () => accountOf(request) });
+  }
   const relayed = { ...sent, client: '192.0.2.9', headers: { ...sent.headers, ...nicHeaders(client) } };
   return Object.assign(requestOf(path, relayed, more), { gatewayKey: GATEWAY_KEY });
 }

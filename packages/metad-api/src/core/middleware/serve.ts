@@ -29,12 +29,7 @@ export function serve(port: PortOptions, endpoints: Endpoints): MiddlewareHandle
   return async (c, next) => {
     const ended = c.env?.http === undefined ? Promise.withResolvers<void>() : undefined;
     const http =
-      c.env?.http ??
-      apiRequestOf(c.req.raw, {
-        target: targetOf(c.req.raw),
-        whenAnswered: ended?.promise,
-        socket: c.env?.outgoing?.socket,
-      });
+      c.env?.http ?? apiRequestOf(c.req.raw, targetOf(c.req.raw), ended?.promise, c.env?.outgoing?.socket);
     const target = c.env?.target ?? splitTarget(http.target);
     const matched = matchedRoutes(c);
     const endpoint = endpoints.find(c.req.path, matched);

@@ -1,44 +1,28 @@
 import type { Socket } from 'node:net';
-import {
-  type ApiRequest,
-  accountOfPeer,
-  type BodySource,
-  type BudgetAccountOf,
-} from '../http/api-request.ts';
+import { type ApiRequest, accountOfPeer, type BodySource } from '../http/api-request.ts';
 import { METAD_HEADER } from '../http/headers.ts';
 import { sentMarkOf } from '../http/node-http.ts';
 
 /**
  * Adapts a Web Request to an `ApiRequest`, for requests that don't come from a `node:http` server, such as those of
- * `app.request()`. `target` is given separately, because a Web Request has already resolved the dots in its path.
+ * `app.request()`. `whenAnswered` settles when the response is complete; without it, the listeners of `onDone` are never
+ * called. `socket` is the connection, if its client is to be disconnected when it stops reading.
  */
 export function apiRequestOf(
   request: Pick<Request, 'method' | 'headers' | 'signal' | 'body'>,
-  {
-    target,
-    peerAddress,
-    accountOf = accountOfPeer,
-    whenAnswered,
-    socket,
-  }: Pick<ApiRequest, 'target'> & {
-    /** The connection, if its client is to be disconnected when it stops reading. */
-    readonly socket?: Socket | null | undefined;
-    readonly peerAddress?: string;
-    /** Finds the budget account (`claimant`) that the request is charged to. Default: that of its address. */
-    readonly accountOf?: BudgetAccountOf;
-    /** Settles when the response is complete. Without it, the listeners of `onDone` are never called. */
-    readonly whenAnswered?: Promise<unknown> | undefined;
-  },
+  target: string,
+  whenAnswered?: Promise<unknown>,
+  socket?: Socket | null,
 ): ApiRequest {
   const { method, headers, signal } = request;
   return {
     method,
     target,
-    peerAddress,
+    peerAddress: undefined,
     socket: null,
     body: webBody(request),
     get claimant() {
-      return accountOf(this);
+      return accountOfPeer(this);
     },
     header: (name) => headers.get(name) ?? undefined,
     metadHeaderBeyond: (known) =>
