@@ -1,7 +1,7 @@
 import type { Next } from 'hono';
 import { findLack } from '../credentials/permission.ts';
 import { INTERNAL_ERROR, type Problem } from '../http/problem.ts';
-import type { PortContext, PortVariables } from '../routing/context.ts';
+import type { PortContext, PortRequest } from '../routing/context.ts';
 import type { SenderRefusal } from '../routing/guard.ts';
 import { respond } from '../routing/respond.ts';
 
@@ -12,7 +12,7 @@ import { respond } from '../routing/respond.ts';
 const CHECK_INTERVAL_MS = 200;
 
 /** Sets `identity`, unless the route is open to everybody. Refuses an unknown sender, and one without the route's scope. */
-export function checkSender(request: PortVariables): SenderRefusal | null {
+export function checkSender(request: PortRequest): SenderRefusal | null {
   const { need, miss } = request.endpoint;
   if (need === null) return null;
   const sender = request.port.guard(request.http);
