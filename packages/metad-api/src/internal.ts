@@ -9,7 +9,7 @@ export { isPlaceName, MAX_PLACE_NAME_LENGTH } from './client/backup-places.ts';
 export { authorOf, isAuthor } from './core/credentials/author.ts';
 export { ADMIN, type Identity, settingOfCertificate } from './core/credentials/credential.ts';
 export { findLack } from './core/credentials/permission.ts';
-export { credentialsIn, storedCredentials } from './core/credentials/stored-credentials.ts';
+export { storedCredentials } from './core/credentials/stored-credentials.ts';
 export {
   admitWrite,
   attemptWrite,
@@ -21,7 +21,6 @@ export { escapeCharacter } from './core/escape.ts';
 export { type Answer, answerOf } from './core/http/answer.ts';
 export * from './core/http/budget.ts';
 export * from './core/http/client-name.ts';
-export { readExpiry } from './core/http/expiry.ts';
 export { isAddressRange } from './core/http/ip-address.ts';
 export { NodeExchange, resetConnection } from './core/http/node-http.ts';
 export { continueOnRead, dropRest, headerOf, noteTrailingBytes } from './core/http/node-request.ts';
@@ -57,4 +56,6 @@ export { LACKS_ROWS, NOT_SERVING, servingOf } from './core/serving.ts';
 export { DEFAULT_METAD_SETTINGS } from './core/settings.ts';
 export { finish } from './core/steps.ts';
 export { isSourcePath } from './core/view/cloud-init.ts';
+export { credentialsIn } from './extensions/credentials/credential-settings.ts';
+export { readExpiry } from './extensions/credentials/expiry.ts';
 export type { BudgetsInUse } from './metad-apps.ts';

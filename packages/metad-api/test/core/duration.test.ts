@@ -1,7 +1,7 @@
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { readDuration, readSeconds } from '../../src/core/duration.ts';
-import { readExpiry } from '../../src/core/http/expiry.ts';
+import { readExpiry } from '../../src/extensions/credentials/expiry.ts';
 
 const DAY = 86_400_000;
 const UNITS = Object.entries({ y: 365 * DAY, w: 7 * DAY, d: DAY, h: 3_600_000, m: 60_000, s: 1000, ms: 1 });

@@ -7,11 +7,8 @@ import type { BarrierOutcome } from '@metad/metad-api';
 import { type Problem, Transfers } from '@metad/metad-api/internal';
 import { EMPTY_MEMBERSHIP, type Entry, logIndex, nodeId, term } from '@metad/raft-core';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
-import {
-  type Credential,
-  settingOfToken,
-  storedCredential,
-} from '../../../../metad-api/src/core/credentials/credential.ts';
+import { type Credential, settingOfToken } from '../../../../metad-api/src/core/credentials/credential.ts';
+import { storedCredential } from '../../../../metad-api/src/extensions/credentials/credential-settings.ts';
 import type { OpenBackup } from '../../../src/api/routes/backups.ts';
 import { createClusterApp } from '../../../src/api/routes/cluster-app.ts';
 import type { NodeStatus } from '../../../src/api/routes/status-schema.ts';

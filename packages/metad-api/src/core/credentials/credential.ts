@@ -1,5 +1,5 @@
 import { hash } from 'node:crypto';
-import type { Setting, WriteCredential } from '@metad/kv-store';
+import type { WriteCredential } from '@metad/kv-store';
 import { isAtOrBelow } from '@metad/kv-store/internal';
 import { z } from 'zod';
 
@@ -69,10 +69,6 @@ export const TOKEN_PREFIX = 'metad_';
 
 /** The prefix of all settings that store credentials. */
 export const CREDENTIALS = 'credential/';
-
-export function storedCredential(setting: string, credential: Credential): Setting {
-  return [setting, JSON.stringify(credential)];
-}
 
 /** Whether the identity may use a scope for everything at and below a path. The default path covers all data. */
 export function allows({ scopes }: Identity, scope: Scope, path = '/'): boolean {

@@ -1,11 +1,6 @@
 import type { StateReader, Version } from '@metad/kv-store';
-import {
-  CREDENTIAL_CONDITION_LEVEL,
-  digestOfSetting,
-  type SettingsReader,
-  type StateView,
-} from '@metad/kv-store/internal';
-import { CREDENTIAL, CREDENTIALS, type Credential, type Identity } from './credential.ts';
+import { CREDENTIAL_CONDITION_LEVEL, digestOfSetting, type StateView } from '@metad/kv-store/internal';
+import { CREDENTIAL, CREDENTIALS, type Identity } from './credential.ts';
 
 /**
  * How long a port without a token may still accept unauthenticated requests after the first credential was created
@@ -74,16 +69,4 @@ function holderAt(view: StateView, setting: string): Holder | null {
   if (view.featureLevel() < CREDENTIAL_CONDITION_LEVEL) return { identity: { name, scopes }, expiresAt };
   const stored = { setting, digest: digestOfSetting(text), expiresAt };
   return { identity: { name, scopes, stored }, expiresAt };
-}
-
-/** A credential and the setting that stores it. Several credentials can have the same name. */
-export interface CredentialSetting {
-  readonly setting: string;
-  readonly credential: Credential;
-}
-
-export function credentialsIn(view: Pick<SettingsReader, 'settings'>): CredentialSetting[] {
-  return view
-    .settings(CREDENTIALS)
-    .map(([setting, text]) => ({ setting, credential: CREDENTIAL.parse(JSON.parse(text)) }));
 }

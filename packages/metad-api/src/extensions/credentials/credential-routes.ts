@@ -14,11 +14,8 @@ import {
   type Identity,
   SCOPES,
   settingOfCertificate,
-  storedCredential,
 } from '../../core/credentials/credential.ts';
-import { type CredentialSetting, credentialsIn } from '../../core/credentials/stored-credentials.ts';
 import { EXPECTED_NETWORK, NETWORK_NAME } from '../../core/http/client-name.ts';
-import { checkExpiry, EXPECTED_EXPIRY } from '../../core/http/expiry.ts';
 import { badRequest, type Checked, ok, type Problem, refuse } from '../../core/http/problem.ts';
 import { readPath } from '../../core/http/target.ts';
 import {
@@ -29,14 +26,7 @@ import {
   READ_QUERY,
 } from '../../core/manage/base/common.ts';
 import { describeSuspect, findSuspect, isInUse } from '../../core/manage/commands/suspect-paths.ts';
-import {
-  confirmRepeat,
-  REVOCATION_REQUEST,
-  requestKeyOf,
-  WRITE_REQUEST,
-  WRITE_RESPONSES,
-  write,
-} from '../../core/manage/write/write.ts';
+import { requestKeyOf, WRITE_REQUEST, WRITE_RESPONSES, write } from '../../core/manage/write/write.ts';
 import { type Document, record } from '../../core/render/document.ts';
 import { clusterTimeOf } from '../../core/replica.ts';
 import { addRoute } from '../../core/routing/add-route.ts';
@@ -46,6 +36,9 @@ import { respond } from '../../core/routing/respond.ts';
 import { jsonBody, needs, queryOf, type ShapeOf } from '../../core/routing/schemas.ts';
 import { compareUtf8 } from '../../core/sort.ts';
 import type { Steps } from '../../core/steps.ts';
+import { type CredentialSetting, credentialsIn, storedCredential } from './credential-settings.ts';
+import { checkExpiry, EXPECTED_EXPIRY } from './expiry.ts';
+import { confirmRepeat, REVOCATION_REQUEST } from './revocation.ts';
 import { createToken, removalOf } from './tokens.ts';
 
 /** The number is limited, because some checks and every list read all credentials. */

@@ -1,18 +1,13 @@
 import { randomBytes } from 'node:crypto';
 import type { Setting } from '@metad/kv-store';
 import type { StateView } from '@metad/kv-store/internal';
-import {
-  type Credential,
-  settingOfToken,
-  storedCredential,
-  TOKEN_PREFIX,
-} from '../../core/credentials/credential.ts';
-import { type CredentialSetting, credentialsIn } from '../../core/credentials/stored-credentials.ts';
+import { type Credential, settingOfToken, TOKEN_PREFIX } from '../../core/credentials/credential.ts';
 import type { Problem } from '../../core/http/problem.ts';
 import type { ManageParts } from '../../core/manage/base/common.ts';
 import { propose } from '../../core/manage/write/write.ts';
 import { type Document, record } from '../../core/render/document.ts';
 import type { PortContext, Result } from '../../core/routing/context.ts';
+import { type CredentialSetting, credentialsIn, storedCredential } from './credential-settings.ts';
 
 const TOKEN_BYTES = 24;
 

@@ -5,17 +5,9 @@ import { z } from 'zod';
 import { type AssignedNetwork, specOf } from '../../../client/vm/gateway-assignments.ts';
 import type { GatewayListBody, ManagedGatewayKey, NewGateway } from '../../../client/vm/managed-gateways.ts';
 import { EXPECTED_NETWORK, NETWORK_NAME } from '../../../core/http/client-name.ts';
-import { checkExpiry, EXPECTED_EXPIRY } from '../../../core/http/expiry.ts';
 import { badRequest, type Checked, ok, refuse } from '../../../core/http/problem.ts';
 import { answerDocument, documentResponses, READ_QUERY } from '../../../core/manage/base/common.ts';
-import {
-  confirmRepeat,
-  REVOCATION_REQUEST,
-  requestKeyOf,
-  WRITE_REQUEST,
-  WRITE_RESPONSES,
-  write,
-} from '../../../core/manage/write/write.ts';
+import { requestKeyOf, WRITE_REQUEST, WRITE_RESPONSES, write } from '../../../core/manage/write/write.ts';
 import { type Document, record } from '../../../core/render/document.ts';
 import { clusterTimeOf } from '../../../core/replica.ts';
 import { addRoute } from '../../../core/routing/add-route.ts';
@@ -25,6 +17,8 @@ import { respond } from '../../../core/routing/respond.ts';
 import { jsonBody, needs, queryOf, type ShapeOf } from '../../../core/routing/schemas.ts';
 import { compareUtf8 } from '../../../core/sort.ts';
 import type { Steps } from '../../../core/steps.ts';
+import { checkExpiry, EXPECTED_EXPIRY } from '../../../extensions/credentials/expiry.ts';
+import { confirmRepeat, REVOCATION_REQUEST } from '../../../extensions/credentials/revocation.ts';
 import { readNetwork } from '../../networks/networks.ts';
 import {
   fingerprintOf,

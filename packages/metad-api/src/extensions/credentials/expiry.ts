@@ -1,6 +1,6 @@
 import { z } from 'zod';
-import { readDuration } from '../duration.ts';
-import { badRequest, type Checked, ok, refuse } from './problem.ts';
+import { readDuration } from '../../core/duration.ts';
+import { badRequest, type Checked, ok, refuse } from '../../core/http/problem.ts';
 
 /**
  * Parses an expiry: a duration from `now`, an ISO time, or an ISO date, which means midnight UTC at its start. Returns
