@@ -20,7 +20,6 @@ import {
 import type { ManageParts } from '../../core/manage/base/common.ts';
 import { notAnAddress, readClient } from '../../core/manage/commands/named-network.ts';
 import { deleteRules, setRules } from '../../core/manage/commands/rule-commands.ts';
-import { findSuspectCondition } from '../../core/manage/commands/suspect-paths.ts';
 import {
   deleteFromTree,
   type LeafLimits,
@@ -40,6 +39,7 @@ import { jsonBody, jsonDescribedBy, needs, type ShapeOf } from '../../core/routi
 import { inTurns } from '../../core/scheduler.ts';
 import type { Steps } from '../../core/steps.ts';
 import type { Previews } from '../history/preview.ts';
+import { findSuspectCondition } from './suspect-conditions.ts';
 
 interface Batch {
   readonly preconditions: readonly Precondition[];

@@ -2,7 +2,6 @@ import { type Version, version } from '@metad/kv-store';
 import type { StateView } from '@metad/kv-store/internal';
 import { badParameter, type Checked, ok, refuse } from '../../core/http/problem.ts';
 import { cursorOf, nameIn } from '../../core/manage/base/common.ts';
-import { findSkipped } from '../../core/manage/base/skipped-version.ts';
 import { type Document, record } from '../../core/render/document.ts';
 import { firstIndexWhere } from '../../core/sort.ts';
 import { StepMeter, type Steps } from '../../core/steps.ts';
@@ -17,6 +16,7 @@ import {
 } from './changes.ts';
 import { byPath, type HistoryIndexes, type Place } from './history-index.ts';
 import type { HistoryRecords } from './history-records.ts';
+import { findSkipped } from './skipped-version.ts';
 import type { ConcernedScope } from './unlisted-versions.ts';
 
 export interface DiffQuery {

@@ -1,7 +1,6 @@
 import { type HistoryChange, type Version, version } from '@metad/kv-store';
 import { ERASED_SETTING, type StateView } from '@metad/kv-store/internal';
 import { type Checked, ok, refuse } from '../../core/http/problem.ts';
-import { findSkipped } from '../../core/manage/base/skipped-version.ts';
 import { compareUtf8, firstIndexWhere, sorted } from '../../core/sort.ts';
 import { QUERY_COST, StepMeter, type Steps } from '../../core/steps.ts';
 import type { ChangeFeed } from '../../core/wait/change-feed.ts';
@@ -14,6 +13,7 @@ import {
   noLongerKept,
   tooLargeToKeep,
 } from './changes.ts';
+import { findSkipped } from './skipped-version.ts';
 import { type ConcernedScope, mayConcern, unlistedAt } from './unlisted-versions.ts';
 
 /** An index is as large as the history that it covers, so it is kept only while a client is reading pages. */

@@ -1,4 +1,4 @@
-import type { AccessRule, Leaf, Operations, Precondition } from '@metad/kv-store';
+import type { AccessRule, Leaf, Operations } from '@metad/kv-store';
 import {
   canonicalPath,
   clientAt,
@@ -9,8 +9,7 @@ import {
   targetsOf,
 } from '@metad/kv-store/internal';
 import { FORBID } from '@metad/kv-store/internal/portable';
-import { atItem, badRequest, type Problem } from '../../http/problem.ts';
-import { splitTarget } from '../../http/target.ts';
+import { badRequest, type Problem } from '../../http/problem.ts';
 import { quote } from '../../render/quote.ts';
 import { StepMeter, type Steps } from '../../steps.ts';
 import { SELF } from '../../view/mapping.ts';
@@ -143,35 +142,8 @@ export function storedSuspects(view: StateView, { clients, grants }: StoredGrant
   );
 }
 
-/**
- * Refuses a condition with a suspect name that the batch does not write, unless the mistake would make the batch fail
- * anyway. The state is not consulted, so that a retry gets the same result as the first attempt.
- */
-export function* findSuspectCondition(
-  conditions: readonly Precondition[],
-  operations: Operations,
-): Steps<Problem | null> {
-  let written: ReadonlySet<string> | undefined;
-  for (const [at, { type, tree, path }] of conditions.entries()) {
-    const suspect = findSuspect(path, 'condition');
-    if (suspect === null) continue;
-    written ??= yield* writtenPaths(operations);
-    if (written.has(tree + suspect.stem)) continue;
-    const decoded = splitTarget(suspect.stem);
-    if (type === 'absent' || (decoded.type === 'ok' && written.has(tree + decoded.value.path)))
-      return atItem(
-        'if',
-        at,
-        badRequest(
-          `${describeSuspect(suspect)} (to keep the path as it is, add "literal": true to the batch)`,
-        ),
-      );
-  }
-  return null;
-}
-
 /** Returns the paths that the operations specify, and all their ancestors. Each has its tree as a prefix: `data/a`. */
-function* writtenPaths(operations: Operations): Steps<ReadonlySet<string>> {
+export function* writtenPaths(operations: Operations): Steps<ReadonlySet<string>> {
   const [written, meter] = [new Set<string>(), new StepMeter()];
   for (const one of operations) {
     if (one.type === 'putHost' || one.type === 'putProfile')

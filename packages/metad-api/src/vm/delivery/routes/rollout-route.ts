@@ -12,12 +12,12 @@ import {
   READ_QUERY,
   VERSION,
 } from '../../../core/manage/base/common.ts';
-import { findSkipped } from '../../../core/manage/base/skipped-version.ts';
 import { readWaitMs, waitParameters } from '../../../core/manage/read/wait-parameters.ts';
 import { addRoute } from '../../../core/routing/add-route.ts';
 import type { PortApp, PortContext } from '../../../core/routing/context.ts';
 import { respond } from '../../../core/routing/respond.ts';
 import { needs, queryOf, REST, type ShapeOf, SWITCH, wholeNumber } from '../../../core/routing/schemas.ts';
+import { findSkipped } from '../../../extensions/history/skipped-version.ts';
 import { CLAIM, respondWith, UNRESPONSIVE_NODES } from '../../peer-queries/delivery-answer.ts';
 import type { DeliveryParts } from '../delivery-parts.ts';
 import type { ClusterRequests } from '../peer-queries/cluster-requests.ts';

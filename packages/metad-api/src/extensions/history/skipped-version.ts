@@ -1,6 +1,6 @@
 import type { Version } from '@metad/kv-store';
 import type { StateView } from '@metad/kv-store/internal';
-import type { Problem } from '../../http/problem.ts';
+import type { Problem } from '../../core/http/problem.ts';
 
 export function findSkipped(view: StateView, version: Version): Problem | null {
   if (!view.skippedVersions().has(version)) return null;
