@@ -2,7 +2,6 @@ import type { z } from 'zod';
 import type { ProblemDetails } from '../../client/problem-details.ts';
 import {
   badParameter,
-  badRequest,
   type Checked,
   detailed,
   invalidJson,
@@ -67,16 +66,4 @@ function describePosition([first, ...rest]: readonly PropertyKey[]): string {
 
 function stepsOf(path: readonly PropertyKey[]): string {
   return path.map((step) => (typeof step === 'number' ? `[${step}]` : ` ${String(step)}`)).join('');
-}
-
-/**
- * Returns a problem if the body and the path specify different records, because the client has then mixed up two
- * records. An equal name is allowed, so that a record that was read can be written back.
- */
-export function findOtherName(field: string, inBody: string | undefined, inPath: string): Problem | null {
-  if (inBody === undefined || inBody === inPath) return null;
-  const given = JSON.stringify(inBody.slice(0, 300));
-  return badRequest(
-    `"${field}" is ${given}, but the URL path specifies ${inPath}; omit this field from the body`,
-  );
 }

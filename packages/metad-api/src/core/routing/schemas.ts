@@ -1,7 +1,6 @@
 import type { RouteConfig } from '@hono/zod-openapi';
 import { z } from 'zod';
 import type { Scope } from '../credentials/credential.ts';
-import { clientInAnySpelling } from '../http/client-name.ts';
 import type { Content } from './context.ts';
 import type { JsonValue } from './json-body.ts';
 
@@ -113,11 +112,3 @@ export const NAMES = z
   .meta({ param: { style: 'form', explode: false } });
 
 export const CONSISTENCY = z.enum(['local', 'linearizable'], 'expected "local" or "linearizable"');
-
-/** An IP address or a MAC address in a query, with or without its network. */
-export const CLIENT_ADDRESS = z
-  .string()
-  .refine(
-    (text) => clientInAnySpelling(text) !== null,
-    'expected an address such as 10.0.0.5 or 10.0.0.5@red',
-  );

@@ -10,7 +10,6 @@ import { badRequest, type Checked, ok, type Problem, refuse } from '../../core/h
 import { readRange } from '../../core/http/range.ts';
 import { badPath } from '../../core/http/target.ts';
 import {
-  addReadRoute,
   answerDocument,
   cursorOf,
   documentResponses,
@@ -31,6 +30,7 @@ import type { JsonValue } from '../../core/routing/json-body.ts';
 import { respond } from '../../core/routing/respond.ts';
 import { jsonBody, jsonDescribedBy, needs, queryOf } from '../../core/routing/schemas.ts';
 import { QUERY_COST, StepMeter, type Steps } from '../../core/steps.ts';
+import { addReadRoute } from '../records/record-requests.ts';
 
 /** The most pairs of a path and a tenant that one write can expose to a reader. */
 const MAX_PAIRS = 10_000;

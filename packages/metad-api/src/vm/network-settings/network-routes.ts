@@ -8,12 +8,10 @@ import { EXPECTED_NETWORK, NETWORK_NAME } from '../../core/http/client-name.ts';
 import { tagHeaders } from '../../core/http/headers.ts';
 import { advised, badRequest, type Checked, ok, type Problem, refuse } from '../../core/http/problem.ts';
 import {
-  addReadRoute,
   answerDocument,
   documentAnswer,
   documentForm,
   documentResponses,
-  ensureReadable,
   pageSchema,
   READ_QUERY,
   WRITE_QUERY,
@@ -23,13 +21,13 @@ import { WRITE_RESPONSES, write } from '../../core/manage/write/write.ts';
 import { type Document, record } from '../../core/render/document.ts';
 import { addRoute } from '../../core/routing/add-route.ts';
 import type { PortApp, PortContext, Result } from '../../core/routing/context.ts';
-import { findOtherName } from '../../core/routing/invalid.ts';
 import { FEW_VALUES } from '../../core/routing/json-shape.ts';
 import { respond } from '../../core/routing/respond.ts';
 import { jsonBody, needs, queryOf, type ShapeOf, SWITCH, wholeNumber } from '../../core/routing/schemas.ts';
 import { nextTurn } from '../../core/scheduler.ts';
 import type { Steps } from '../../core/steps.ts';
 import { MAX_NETWORKS, networkShape, readNetwork, tokensDropped } from '../networks/networks.ts';
+import { addReadRoute, ensureReadable, findOtherName } from '../records/record-requests.ts';
 import { keyCommands } from '../sessions/policy.ts';
 import type { SessionRouteParts } from '../sessions/session-parts.ts';
 

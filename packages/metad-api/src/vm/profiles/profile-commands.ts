@@ -7,13 +7,14 @@ import { dataTree } from '../../core/manage/commands/data-tree.ts';
 import { type LeafLimits, writeTree } from '../../core/manage/commands/tree-commands.ts';
 import type { WriteSize } from '../../core/manage/commands/write-size.ts';
 import type { Untyped, WideShapeOf } from '../../core/routing/client-types.ts';
-import { checkDocument, findOtherName } from '../../core/routing/invalid.ts';
+import { checkDocument } from '../../core/routing/invalid.ts';
 import type { JsonValue } from '../../core/routing/json-body.ts';
 import type { Steps } from '../../core/steps.ts';
 import { readMetaData } from '../boot-files/files/meta-data.ts';
 import { CLOUD_INIT, HOST_INPUT, readBoot } from '../hosts/routes/host-commands.ts';
 import { PROFILE } from '../networks/networks.ts';
 import { MEMBER_SCHEMAS } from '../records/member-schemas.ts';
+import { findOtherName } from '../records/record-requests.ts';
 
 // Checks the body of `PUT /v1/profiles/NAME`, and converts it to commands. Batches use this too.
 

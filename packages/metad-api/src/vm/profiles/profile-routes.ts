@@ -8,7 +8,6 @@ import { allows } from '../../core/credentials/credential.ts';
 import { tagHeaders } from '../../core/http/headers.ts';
 import { type Checked, ok, refuse } from '../../core/http/problem.ts';
 import {
-  addReadRoute,
   answerDocument,
   cursorOf,
   documentForm,
@@ -21,7 +20,7 @@ import {
   WRITE_QUERY,
 } from '../../core/manage/base/common.ts';
 import { WriteSize } from '../../core/manage/commands/write-size.ts';
-import { CONDITIONAL_HEADERS, conditionsOfRecord } from '../../core/manage/write/conditions.ts';
+import { CONDITIONAL_HEADERS } from '../../core/manage/write/conditions.ts';
 import { WRITE_RESPONSES, write } from '../../core/manage/write/write.ts';
 import { type Document, record } from '../../core/render/document.ts';
 import { addRoute } from '../../core/routing/add-route.ts';
@@ -36,6 +35,7 @@ import type { DeliveryParts } from '../delivery/delivery-parts.ts';
 import { fileRoutes, PAGE_QUERY } from '../hosts/routes/host-read-routes.ts';
 import { noSuchProfile } from '../records/host-conflicts.ts';
 import { FILE_NAMES } from '../records/member-schemas.ts';
+import { addReadRoute, conditionsOfRecord } from '../records/record-requests.ts';
 import { PROFILE_INPUT, putProfile } from './profile-commands.ts';
 
 /** SQLite counts this many hosts in about a millisecond. */

@@ -7,13 +7,11 @@ import { tagHeaders } from '../../core/http/headers.ts';
 import { badRequest, type Checked, ok, refuse } from '../../core/http/problem.ts';
 import { canonicalRange, readRange } from '../../core/http/range.ts';
 import {
-  addReadRoute,
   answerDocument,
   cursorOf,
   documentAnswer,
   documentForm,
   documentResponses,
-  ensureReadable,
   LIMIT,
   type ManageParts,
   nameIn,
@@ -32,7 +30,7 @@ import { type Document, record } from '../../core/render/document.ts';
 import { addRoute } from '../../core/routing/add-route.ts';
 import type { Untyped, WideShapeOf } from '../../core/routing/client-types.ts';
 import type { PortApp, PortContext, RequestVariables, Result } from '../../core/routing/context.ts';
-import { checkDocument, findOtherName } from '../../core/routing/invalid.ts';
+import { checkDocument } from '../../core/routing/invalid.ts';
 import type { JsonValue } from '../../core/routing/json-body.ts';
 import { respond } from '../../core/routing/respond.ts';
 import { jsonBody, jsonDescribedBy, needs, queryOf, response } from '../../core/routing/schemas.ts';
@@ -40,6 +38,7 @@ import { inTurns } from '../../core/scheduler.ts';
 import { MAX_STEP_LEAVES, QUERY_COST, StepMeter, type Steps } from '../../core/steps.ts';
 import { GRANT, readGrantMapping, readGrantRules } from '../records/grant-body.ts';
 import { grantDocument } from '../records/grant-document.ts';
+import { addReadRoute, ensureReadable, findOtherName } from '../records/record-requests.ts';
 
 /**
  * The maximum length of a range's grant as JSON. The grant is stored as one record, and is parsed in one step. A page

@@ -5,7 +5,6 @@ import { z } from 'zod';
 import type { HostReport } from '../../client/vm/managed-reports.ts';
 import { type Checked, ok, refuse } from '../../core/http/problem.ts';
 import {
-  addReadRoute,
   cursorOf,
   documentAnswer,
   documentResponses,
@@ -23,6 +22,7 @@ import type { DeliveryParts } from '../delivery/delivery-parts.ts';
 import { PAGE_QUERY } from '../hosts/routes/host-read-routes.ts';
 import { readNetwork } from '../networks/networks.ts';
 import { noSuchHost } from '../records/host-conflicts.ts';
+import { addReadRoute } from '../records/record-requests.ts';
 import type { BootReport } from './report-body.ts';
 
 /**

@@ -1,13 +1,12 @@
-import type { RouteConfig, RouteHandler } from '@hono/zod-openapi';
 import type { Leaf, Operations, Version } from '@metad/kv-store';
-import { HOSTS_LEVEL, ROOT, type StateView } from '@metad/kv-store/internal';
+import type { StateView } from '@metad/kv-store/internal';
 import { z } from 'zod';
 import type { Page } from '../../../client/managed-records.ts';
 import type { ProblemBody } from '../../../client/problem-details.ts';
 import type { Identity } from '../../credentials/credential.ts';
 import { type Answer, answerOf } from '../../http/answer.ts';
 import { CONTENT_TYPE, type Form } from '../../http/negotiate.ts';
-import { type Checked, type Problem, unavailable } from '../../http/problem.ts';
+import type { Checked, Problem } from '../../http/problem.ts';
 import type { CachedReader } from '../../read/cached-reader.ts';
 import type { Freshness } from '../../read/freshness.ts';
 import type { ReadScheduler, ScheduledRead } from '../../read/read-scheduler.ts';
@@ -15,17 +14,8 @@ import type { SharedBarriers } from '../../read/shared-barriers.ts';
 import type { Document } from '../../render/document.ts';
 import { formKeyOf, problemAnswer, renderDocument } from '../../render/render.ts';
 import type { Replica } from '../../replica.ts';
-import { addRoute } from '../../routing/add-route.ts';
 import type { WideShapeOf } from '../../routing/client-types.ts';
-import type {
-  Content,
-  PortApp,
-  PortContext,
-  PortEnv,
-  ProblemForm,
-  RequestVariables,
-  Result,
-} from '../../routing/context.ts';
+import type { Content, PortContext, ProblemForm, Result } from '../../routing/context.ts';
 import { respond } from '../../routing/respond.ts';
 import { CONSISTENCY, queryOf, response, type SchemaOf, wholeNumber } from '../../routing/schemas.ts';
 import type { MetadSettings } from '../../settings.ts';
@@ -200,36 +190,4 @@ export async function answerDocument(
     },
   });
   return respond(c, await scheduler.run(ask, form, http));
-}
-
-/** Like `addRoute`, and calls the handler only after `ensureReadable`. */
-export function addReadRoute<Route extends RouteConfig>(
-  app: PortApp,
-  route: Route,
-  parts: ManageParts,
-  handler: RouteHandler<Route, PortEnv>,
-): void {
-  const handle = handler as unknown as (c: PortContext) => Response | Promise<Response>;
-  addRoute<RouteConfig>(app, route, (async (c: PortContext) => {
-    const problem = await ensureReadable(c.var, parts);
-    return problem === null ? handle(c) : respond(c, problem);
-  }) as never);
-}
-
-/** Returns a problem unless this node may serve a read of hosts, ranges or networks. */
-export async function ensureReadable(
-  { http, search }: RequestVariables,
-  { freshness, feed }: ManageParts,
-): Promise<Problem | null> {
-  return (await freshness.ensure(http, search, 'linearizable')) ?? feed.read(findMissingHosts);
-}
-
-/**
- * A state that was stored by release 0.1.0 or 0.2.0 has mappings, but gets their hosts only when its feature level is
- * raised. Until then, a read must not report that there are no hosts.
- */
-function findMissingHosts(view: StateView): Problem | null {
-  if (view.featureLevel() >= HOSTS_LEVEL) return null;
-  if (view.leavesPage('mapping', ROOT, { after: null, limit: 1 }).length === 0) return null;
-  return unavailable('the stored mappings have not been converted to hosts yet; try again');
 }

@@ -1,4 +1,4 @@
-import { type Operations, type Precondition } from '@metad/kv-store';
+import type { Precondition } from '@metad/kv-store';
 import { segmentsOf } from '@metad/kv-store/internal';
 import { z } from 'zod';
 import { newestEtag } from '../../http/etag.ts';
@@ -42,24 +42,4 @@ export function conditionsAt(
   }
   if (noneMatch !== undefined) conditions.push({ type: 'absent', ...at });
   return ok(conditions);
-}
-
-/**
- * Like `conditionsAt`, for a host or a profile. If the write changes the record's data, `If-Match` must hold for the
- * data too. Otherwise one of two parallel edits of the data would be lost, although both had the record's ETag.
- */
-export function conditionsOfRecord(
-  headers: z.output<typeof CONDITIONAL_HEADERS>,
-  {
-    tree,
-    name,
-    operations,
-  }: { readonly tree: 'host' | 'profile'; readonly name: string; readonly operations: Operations },
-): Checked<Precondition[]> {
-  const conditions = conditionsAt(headers, { tree, path: `/${name}` });
-  if (conditions.type === 'problem' || !operations.some((one) => 'tree' in one)) return conditions;
-  const ofData = conditions.value.flatMap((one) =>
-    one.type === 'unchangedSince' ? { ...one, tree: `${tree}Data` as const } : [],
-  );
-  return ok([...conditions.value, ...ofData]);
 }

@@ -3,12 +3,7 @@ import { networkNameOf, type StateView } from '@metad/kv-store/internal';
 import { z } from 'zod';
 import type { FleetActivity, FleetCounts, HostActivity } from '../../../client/vm/delivery-activity.ts';
 import { type Checked, ok } from '../../../core/http/problem.ts';
-import {
-  addReadRoute,
-  answerDocument,
-  documentResponses,
-  READ_QUERY,
-} from '../../../core/manage/base/common.ts';
+import { answerDocument, documentResponses, READ_QUERY } from '../../../core/manage/base/common.ts';
 import type { Document } from '../../../core/render/document.ts';
 import { documentOf } from '../../../core/render/document.ts';
 import type { PortApp } from '../../../core/routing/context.ts';
@@ -18,6 +13,7 @@ import { compareUtf8, sorted } from '../../../core/sort.ts';
 import { QUERY_COST, StepMeter, type Steps } from '../../../core/steps.ts';
 import { MAX_NETWORKS, readNetwork } from '../../networks/networks.ts';
 import { respondWith, UNRESPONSIVE_NODES } from '../../peer-queries/delivery-answer.ts';
+import { addReadRoute } from '../../records/record-requests.ts';
 import { machineOf } from '../../request-log/former-records.ts';
 import type { DeliveryParts } from '../delivery-parts.ts';
 import type { SeenClient } from '../peer-queries/cluster-requests.ts';

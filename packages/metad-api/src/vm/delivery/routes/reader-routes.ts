@@ -3,7 +3,6 @@ import { z } from 'zod';
 import type { Reader } from '../../../client/vm/delivery.ts';
 import { ok } from '../../../core/http/problem.ts';
 import {
-  addReadRoute,
   cursorOf,
   documentResponses,
   LIMIT,
@@ -15,6 +14,7 @@ import {
 import type { PortApp } from '../../../core/routing/context.ts';
 import { needs, queryOf, REST, type ShapeOf } from '../../../core/routing/schemas.ts';
 import { respondWith } from '../../peer-queries/delivery-answer.ts';
+import { addReadRoute } from '../../records/record-requests.ts';
 import type { DeliveryParts } from '../delivery-parts.ts';
 import { findReaders, READER_KINDS, type ReaderCursor } from '../readers/readers.ts';
 

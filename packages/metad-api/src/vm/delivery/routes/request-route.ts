@@ -9,7 +9,7 @@ import { documentResponses, LIMIT, READ_QUERY } from '../../../core/manage/base/
 import { addRoute } from '../../../core/routing/add-route.ts';
 import type { PortApp } from '../../../core/routing/context.ts';
 import { respond } from '../../../core/routing/respond.ts';
-import { CLIENT_ADDRESS, needs, queryOf, type ShapeOf, SWITCH } from '../../../core/routing/schemas.ts';
+import { needs, queryOf, type ShapeOf, SWITCH } from '../../../core/routing/schemas.ts';
 import { inTurns } from '../../../core/scheduler.ts';
 import { sorted } from '../../../core/sort.ts';
 import { StepMeter, type Steps } from '../../../core/steps.ts';
@@ -18,6 +18,7 @@ import { CLAIM, respondWith, UNRESPONSIVE_NODES } from '../../peer-queries/deliv
 import { MAX_LATEST } from '../../peer-queries/peer-query.ts';
 import { findRange } from '../../ranges/find-range.ts';
 import { explainNotEnrolled } from '../../records/enrollment.ts';
+import { CLIENT_ADDRESS } from '../../records/record-requests.ts';
 import { isOtherVm, readHolder } from '../../records/tenant-rule.ts';
 import { REQUEST_KINDS, UNIDENTIFIED } from '../../request-log/client-record.ts';
 import { machineOf } from '../../request-log/former-records.ts';

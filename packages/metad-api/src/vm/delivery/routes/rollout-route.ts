@@ -4,14 +4,7 @@ import { changedOnlyLeases } from '@metad/kv-store/internal';
 import { z } from 'zod';
 import type { AppliedState, RolloutHost, Rollout as RolloutResponse } from '../../../client/vm/delivery.ts';
 import { badOption, badRequest, type Checked, ok, type Problem, refuse } from '../../../core/http/problem.ts';
-import {
-  documentResponses,
-  ensureReadable,
-  LIMIT,
-  pageSize,
-  READ_QUERY,
-  VERSION,
-} from '../../../core/manage/base/common.ts';
+import { documentResponses, LIMIT, pageSize, READ_QUERY, VERSION } from '../../../core/manage/base/common.ts';
 import { readWaitMs, waitParameters } from '../../../core/manage/read/wait-parameters.ts';
 import { addRoute } from '../../../core/routing/add-route.ts';
 import type { PortApp, PortContext } from '../../../core/routing/context.ts';
@@ -19,6 +12,7 @@ import { respond } from '../../../core/routing/respond.ts';
 import { needs, queryOf, REST, type ShapeOf, SWITCH, wholeNumber } from '../../../core/routing/schemas.ts';
 import { findSkipped } from '../../../extensions/history/skipped-version.ts';
 import { CLAIM, respondWith, UNRESPONSIVE_NODES } from '../../peer-queries/delivery-answer.ts';
+import { ensureReadable } from '../../records/record-requests.ts';
 import type { DeliveryParts } from '../delivery-parts.ts';
 import type { ClusterRequests } from '../peer-queries/cluster-requests.ts';
 import { Goal } from '../rollout/goal.ts';

@@ -3,7 +3,6 @@ import type { StateView } from '@metad/kv-store/internal';
 import { z } from 'zod';
 import type { GroupMember, ManagedGroup } from '../../../client/vm/managed-groups.ts';
 import {
-  addReadRoute,
   cursorOf,
   documentAnswer,
   documentResponses,
@@ -21,6 +20,7 @@ import { needs, queryOf, type ShapeOf } from '../../../core/routing/schemas.ts';
 import { compareUtf8 } from '../../../core/sort.ts';
 import { PAGE_QUERY } from '../../hosts/routes/host-read-routes.ts';
 import { noSuchHost } from '../../records/host-conflicts.ts';
+import { addReadRoute } from '../../records/record-requests.ts';
 import type { Group } from '../declaration.ts';
 import type { GroupIndex, Groups } from '../groups.ts';
 import { presentSince, readSlots, readWarnings, slotSetting } from '../stored.ts';

@@ -21,7 +21,7 @@ import { readClient } from '../../../core/manage/commands/named-network.ts';
 import { type LeafLimits, writeTree } from '../../../core/manage/commands/tree-commands.ts';
 import type { WriteSize } from '../../../core/manage/commands/write-size.ts';
 import type { NoExtras, Untyped, WideShapeOf } from '../../../core/routing/client-types.ts';
-import { checkDocument, findOtherName } from '../../../core/routing/invalid.ts';
+import { checkDocument } from '../../../core/routing/invalid.ts';
 import { isJsonObject, type JsonValue } from '../../../core/routing/json-body.ts';
 import type { ShapeOf } from '../../../core/routing/schemas.ts';
 import type { Steps } from '../../../core/steps.ts';
@@ -31,6 +31,7 @@ import { PROFILE } from '../../networks/networks.ts';
 import { PROOF, UUID } from '../../records/gateway-protocol.ts';
 import { GRANT, NEXT_GRANTS, readGrantMapping, readGrantRules } from '../../records/grant-body.ts';
 import { describedMembers, MEMBER_SCHEMAS } from '../../records/member-schemas.ts';
+import { findOtherName } from '../../records/record-requests.ts';
 
 // Checks the body of `PUT` and `PATCH /v1/hosts/NAME`, and converts it to commands. Batches use this too.
 

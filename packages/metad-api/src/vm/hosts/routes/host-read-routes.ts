@@ -22,7 +22,6 @@ import { tagHeaders } from '../../../core/http/headers.ts';
 import type { Form } from '../../../core/http/negotiate.ts';
 import { badRequest, type Checked, ok } from '../../../core/http/problem.ts';
 import {
-  addReadRoute,
   answerDocument,
   cursorOf,
   documentAnswer,
@@ -40,7 +39,7 @@ import { type Document, record } from '../../../core/render/document.ts';
 import { formKeyOf } from '../../../core/render/render.ts';
 import type { PortApp, PortContext, RequestVariables, Result } from '../../../core/routing/context.ts';
 import { respond } from '../../../core/routing/respond.ts';
-import { CLIENT_ADDRESS, needs, queryOf, response, SWITCH } from '../../../core/routing/schemas.ts';
+import { needs, queryOf, response, SWITCH } from '../../../core/routing/schemas.ts';
 import { compareUtf8 } from '../../../core/sort.ts';
 import type { Steps } from '../../../core/steps.ts';
 import { fileReader } from '../../boot-files/boot-files.ts';
@@ -53,6 +52,7 @@ import type { VmLookup } from '../../gateways/status/vm-index.ts';
 import { findEarlierFile } from '../../history/earlier-files.ts';
 import { PROFILE } from '../../networks/networks.ts';
 import { isVmFoundBy } from '../../records/enrollment.ts';
+import { addReadRoute, CLIENT_ADDRESS } from '../../records/record-requests.ts';
 import { CLIENT, HOST, HostReader } from './host-documents.ts';
 
 export const MAX_SEARCH_CHARACTERS = 1024;

@@ -18,7 +18,6 @@ import type { ManagedHost } from '../../../client/vm/managed-hosts.ts';
 import { EXPECTED_NETWORK, NETWORK_NAME } from '../../../core/http/client-name.ts';
 import { type Checked, ok } from '../../../core/http/problem.ts';
 import {
-  addReadRoute,
   cursorOf,
   documentAnswer,
   documentResponses,
@@ -42,6 +41,7 @@ import { vmOfHost } from '../../gateways/status/reboots.ts';
 import { MAX_NETWORKS, PROFILE } from '../../networks/networks.ts';
 import { CAUSES, respondWith, UNRESPONSIVE_NODES } from '../../peer-queries/delivery-answer.ts';
 import { parseWithSchema } from '../../peer-queries/parse-json.ts';
+import { addReadRoute } from '../../records/record-requests.ts';
 import { HOST, HostReader } from './host-documents.ts';
 import { MAX_SEARCH_CHARACTERS } from './host-read-routes.ts';
 
