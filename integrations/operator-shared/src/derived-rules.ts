@@ -6,7 +6,7 @@
 
 import { ALLOW, FORBID, segmentsOf } from '@metad/kv-store/internal/portable';
 import type { AccessRule } from '@metad/metad-api/client';
-import { overruledPart } from '@metad/metad-api/internal/access';
+import { overruledPart } from '@metad/metad-api/internal/vm/overruled-part';
 
 /**
  * Wildcards at many levels have very many combinations. Beyond this limit, the node refuses a forbidding rule that an

@@ -25,7 +25,6 @@ export { isAddressRange } from './core/http/ip-address.ts';
 export { NodeExchange, resetConnection } from './core/http/node-http.ts';
 export { continueOnRead, dropRest, headerOf, noteTrailingBytes } from './core/http/node-request.ts';
 export { isHeldRoute, MALFORMED_ROUTE, Observer, UNREGISTERED_ROUTE } from './core/http/observer.ts';
-export { isAmong, PrefixSet } from './core/http/prefix-set.ts';
 export * from './core/http/problem.ts';
 export { readRange } from './core/http/range.ts';
 export { describePathExcess, findPathExcess, type PathLimits } from './core/http/target.ts';

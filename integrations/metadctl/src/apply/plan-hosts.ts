@@ -2,7 +2,7 @@ import { isDeepStrictEqual } from 'node:util';
 import { FORBID, isMacClient, networkNameOf } from '@metad/kv-store/internal/portable';
 import { allAddressesOf, allNetworksOf, byKind, defaultGrant } from '@metad/kv-store/internal/vm/host-model';
 import type { ManagedHost } from '@metad/metad-api/client';
-import { PrefixSet } from '@metad/metad-api/internal';
+import { PrefixSet } from '@metad/metad-api/internal/vm';
 import { mapMembers } from '@metad/metad-api/internal/vm/host-members';
 import {
   fromStored,

@@ -1,4 +1,5 @@
-import { isAddressRange, isAmong } from '@metad/metad-api/internal';
+import { isAddressRange } from '@metad/metad-api/internal';
+import { isAmong } from '@metad/metad-api/internal/vm';
 import { InvalidArgumentError, Option } from 'commander';
 import { printable } from '../../../operator-shared/src/text.ts';
 import { conflict, usageError } from '../framework/command-error.ts';

@@ -17,6 +17,7 @@ export { presentSince } from './groups/stored.ts';
 export { HOST_IDENTITY } from './identity/host-identity.ts';
 export * from './identity/issuer.ts';
 export * from './identity/token-claims.ts';
+export { isAmong, PrefixSet } from './networks/prefix-set.ts';
 export { findRange } from './ranges/find-range.ts';
 export { guestNameOf } from './records/enrollment.ts';
 export { fingerprintOf, gatewayKeysIn, restoredGatewayKeys } from './records/gateway-keys.ts';

@@ -1,6 +1,4 @@
 import type { Leaf } from '@metad/kv-store';
-import { ROOT } from '@metad/kv-store/internal';
-import type { Document } from './document.ts';
 
 /** The result of a read, not yet rendered. */
 export type ReadResult =
@@ -38,28 +36,4 @@ function sameLeaves(a: readonly Leaf[], b: readonly Leaf[]): boolean {
 
 function samePaths(a: readonly string[], b: readonly string[]): boolean {
   return a.length === b.length && a.every((path, i) => path === b[i]);
-}
-
-type Branch = Map<string, Document>;
-
-/** Converts a tree to a document, as a part of a larger one. Fields have the order of `tree.leaves`. */
-export function documentOf(tree: Tree): Document {
-  const root: Branch = new Map();
-  const branches = new Map<string, Branch>([[ROOT, root]]);
-  for (const path of tree.emptyTrees) branchAt(path, branches);
-  for (const [path, value] of tree.leaves) {
-    const slash = path.lastIndexOf('/');
-    branchAt(slash <= 0 ? ROOT : path.slice(0, slash), branches).set(path.slice(slash + 1), value);
-  }
-  return root;
-}
-
-function branchAt(path: string, branches: Map<string, Branch>): Branch {
-  const known = branches.get(path);
-  if (known !== undefined) return known;
-  const slash = path.lastIndexOf('/');
-  const branch: Branch = new Map();
-  branchAt(slash <= 0 ? ROOT : path.slice(0, slash), branches).set(path.slice(slash + 1), branch);
-  branches.set(path, branch);
-  return branch;
 }

@@ -1,7 +1,7 @@
 import { hash } from 'node:crypto';
 import { type Grant, networkNameOf, type StateView } from '@metad/kv-store/internal';
 import { BoundedCache } from '../bounded-cache.ts';
-import { Access, type TenantSource } from './access.ts';
+import { Access } from './access.ts';
 import type { Boot, BootViews } from './boot-views.ts';
 import { type Fence, FencedAccess } from './fence.ts';
 import { type DerivedKey, type Mapping, readMapping, withDerivedKey } from './mapping.ts';
@@ -161,12 +161,6 @@ function parseGrant(text: string): OwnGrant {
 export function fenced(entitlement: Entitlement, fence: Fence | null | undefined): Entitlement {
   const { access } = entitlement;
   return fence && access ? { ...entitlement, access: new FencedAccess(access, fence) } : entitlement;
-}
-
-/** Returns an entitlement whose `access` knows the tenants of one state. It is valid only as long as that state. */
-export function entitlementIn(state: TenantSource, entitlement: Entitlement): Entitlement {
-  const access = entitlement.access?.in(state) ?? null;
-  return access === entitlement.access ? entitlement : { ...entitlement, access };
 }
 
 /** Compiles an entitlement without boot files and without a fence. */

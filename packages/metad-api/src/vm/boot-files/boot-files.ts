@@ -8,9 +8,10 @@ import {
   winningFiles,
 } from '@metad/kv-store/internal/vm';
 import { addressOf } from '../../core/http/client-name.ts';
-import { documentOf, MISSING, type ReadResult } from '../../core/render/read-result.ts';
+import { MISSING, type ReadResult } from '../../core/render/read-result.ts';
 import type { Boot, BootViews } from '../../core/view/boot-views.ts';
 import { guestNameOf } from '../records/enrollment.ts';
+import { documentOf } from '../records/tree-document.ts';
 import { readMetaData, VALUE_WEIGHT, weigh } from './files/meta-data.ts';
 import { EMPTY_MAP, isYamlMap, type Value, type YamlMap } from './files/value.ts';
 import { joinFiles } from './user-data/join.ts';

@@ -17,7 +17,7 @@ import {
   READ_QUERY,
 } from '../../core/manage/base/common.ts';
 import { type Document, fileDocument, record } from '../../core/render/document.ts';
-import { documentOf, type ReadResult } from '../../core/render/read-result.ts';
+import type { ReadResult } from '../../core/render/read-result.ts';
 import { addRoute } from '../../core/routing/add-route.ts';
 import type { WideShapeOf } from '../../core/routing/client-types.ts';
 import type { PortApp } from '../../core/routing/context.ts';
@@ -26,14 +26,16 @@ import { needs, queryOf, REST, response, type ShapeOf } from '../../core/routing
 import type { Steps } from '../../core/steps.ts';
 import { BY_FALLBACK } from '../../core/view/access.ts';
 import { bootAt } from '../../core/view/cloud-init.ts';
-import { type Entitlement, entitlementIn } from '../../core/view/entitlements.ts';
+import type { Entitlement } from '../../core/view/entitlements.ts';
 import { BY_TENANT } from '../../core/view/fence.ts';
 import { LeafReader, METADATA_LIMITS } from '../../core/view/leaf-reader.ts';
 import { FAVICON } from '../../core/view/mapping.ts';
 import { readMetadata } from '../../core/view/metadata-read.ts';
 import { BOOT_VIEWS, profileFilesOf, readBootFile } from '../boot-files/boot-files.ts';
 import { EXPOSED_PATHS } from '../exposures/exposure-routes.ts';
+import { entitlementIn } from '../exposures/tenant-fence.ts';
 import { HOST } from '../hosts/routes/host-documents.ts';
+import { documentOf } from '../records/tree-document.ts';
 import { explainMissingBoot } from '../request-log/reasons.ts';
 import type { SessionRouteParts } from '../sessions/session-parts.ts';
 import { type Branch, explain, type LeafVisibility } from './explanation.ts';

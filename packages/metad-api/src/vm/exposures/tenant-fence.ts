@@ -10,7 +10,7 @@ import {
   type Tenants,
 } from '@metad/kv-store/internal/vm';
 import { Access, type TenantSource } from '../../core/view/access.ts';
-import type { OwnGrant } from '../../core/view/entitlements.ts';
+import type { Entitlement, OwnGrant } from '../../core/view/entitlements.ts';
 import type { Fence } from '../../core/view/fence.ts';
 import type { DerivedKey } from '../../core/view/mapping.ts';
 import type { Owner } from '../../core/view/owners.ts';
@@ -94,4 +94,10 @@ export function fenceOf(
 /** The tenants of the data that a write changes. Data that it deletes together with their host had the earlier tenant. */
 export function tenantsAround(before: Tenants, after: Tenants): TenantSource {
   return { tenantLookup: () => (branch) => after.ofBranch(branch) || before.ofBranch(branch) };
+}
+
+/** Returns an entitlement whose `access` knows the tenants of one state. It is valid only as long as that state. */
+export function entitlementIn(state: TenantSource, entitlement: Entitlement): Entitlement {
+  const access = entitlement.access?.in(state) ?? null;
+  return access === entitlement.access ? entitlement : { ...entitlement, access };
 }

@@ -3,8 +3,9 @@ import type { StateView } from '@metad/kv-store/internal';
 import { ALLOW, FORBID } from '@metad/kv-store/internal/portable';
 import { badRequest, type Problem } from '../../core/http/problem.ts';
 import { quote } from '../../core/render/quote.ts';
-import { Access, overruledPart } from '../../core/view/access.ts';
+import { Access } from '../../core/view/access.ts';
 import type { ChangeFeed } from '../../core/wait/change-feed.ts';
+import { overruledPart } from './overruled-part.ts';
 
 /**
  * A forbidding rule with a wildcard that an allowing rule overrules for some paths, because an exact name beats `*`.

@@ -12,12 +12,12 @@ import {
   type SessionMode,
 } from '../../client/vm/network-settings.ts';
 import { isAddressRange } from '../../core/http/ip-address.ts';
-import { isAmong, PrefixSet, prefixLengthOf } from '../../core/http/prefix-set.ts';
 import type { Problem } from '../../core/http/problem.ts';
 import type { ShapeOf } from '../../core/routing/schemas.ts';
 import type { Feed } from '../../core/view/feed.ts';
 import { MEMBER_SCHEMAS } from '../records/member-schemas.ts';
 import { RecordCache } from '../records/record-cache.ts';
+import { isAmong, PrefixSet, prefixLengthOf } from './prefix-set.ts';
 
 /** Maximum number of network records, all of which each node keeps in memory. Networks without a record don't count. */
 export const MAX_NETWORKS = 10_000;

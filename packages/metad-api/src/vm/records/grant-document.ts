@@ -2,7 +2,7 @@ import { type Grant, hasLayers, targetsOf } from '@metad/kv-store/internal';
 import { isSameGrant } from '@metad/kv-store/internal/portable';
 import type { HostRecord } from '@metad/kv-store/internal/vm';
 import { type Document, record } from '../../core/render/document.ts';
-import { documentOf } from '../../core/render/read-result.ts';
+import { documentOf } from './tree-document.ts';
 
 /** Returns a grant (a mapping and its rules) in the form in which the manage API takes it. */
 export function grantDocument({ mapping, rules }: Grant): { mapping: Document; rules: Document } {

@@ -13,9 +13,9 @@ import {
   winningFiles,
 } from '@metad/kv-store/internal/vm';
 import { addressOf, inNetwork } from '../../../core/http/client-name.ts';
-import { prefixLengthOf } from '../../../core/http/prefix-set.ts';
 import { QUERY_COST, type Steps } from '../../../core/steps.ts';
 import { Access } from '../../../core/view/access.ts';
+import { prefixLengthOf } from '../../networks/prefix-set.ts';
 import { findRange } from '../../ranges/find-range.ts';
 import { readPolicy, type SessionPolicy } from '../../sessions/policy.ts';
 import { entitlementOfGrant, type ReaderAt } from '../readers/candidates.ts';

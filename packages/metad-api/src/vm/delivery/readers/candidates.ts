@@ -7,14 +7,9 @@ import { BoundedCache } from '../../../core/bounded-cache.ts';
 import { QUERY_COST, type Steps } from '../../../core/steps.ts';
 import type { TenantSource } from '../../../core/view/access.ts';
 import { Access } from '../../../core/view/access.ts';
-import {
-  compileEntitlement,
-  type Entitlement,
-  entitlementIn,
-  fenced,
-} from '../../../core/view/entitlements.ts';
+import { compileEntitlement, type Entitlement, fenced } from '../../../core/view/entitlements.ts';
 import { readMapping } from '../../../core/view/mapping.ts';
-import { TenantFence } from '../../exposures/tenant-fence.ts';
+import { entitlementIn, TenantFence } from '../../exposures/tenant-fence.ts';
 import { profileKeyOf } from '../../grants/host-grants.ts';
 import type { Scan } from '../scan/scans.ts';
 

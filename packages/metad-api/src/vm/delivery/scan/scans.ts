@@ -8,8 +8,9 @@ import { FairQueue } from '../../../core/read/fair-queue.ts';
 import { nextTurn } from '../../../core/scheduler.ts';
 import { StepMeter } from '../../../core/steps.ts';
 import type { TenantSource } from '../../../core/view/access.ts';
-import { type Entitlement, EntitlementReader, entitlementIn } from '../../../core/view/entitlements.ts';
+import { type Entitlement, EntitlementReader } from '../../../core/view/entitlements.ts';
 import type { ChangeFeed } from '../../../core/wait/change-feed.ts';
+import { entitlementIn } from '../../exposures/tenant-fence.ts';
 import { HOST_GRANTS } from '../../grants/host-grants.ts';
 
 // A scan goes through many or all clients for one request of an operator: to find who can read a path, whom a write

@@ -1,5 +1,5 @@
-import { BoundedCache } from '../bounded-cache.ts';
-import { readPrefix } from './ip-address.ts';
+import { BoundedCache } from '../../core/bounded-cache.ts';
+import { readPrefix } from '../../core/http/ip-address.ts';
 
 const parsed = new BoundedCache<string>({ maxWeight: 8192 });
 
