@@ -35,7 +35,7 @@ export { describeSuspect, findSuspect, suspectOfRule } from './core/manage/comma
 export { HEALTH, UP } from './core/manage/routes/node-routes.ts';
 export { REPLAYED, requestKeyOf, WRITE_HEADERS } from './core/manage/write/write.ts';
 export type { BudgetAccounts } from './core/metadata/budget-accounts.ts';
-export { UNCONFIRMED_RESTORE, unconfirmedRestoreIn, withRestoreHold } from './core/metadata/restore-hold.ts';
+export { UNCONFIRMED_RESTORE, unconfirmedRestoreIn } from './core/metadata/restore-hold.ts';
 export { createPortApp } from './core/middleware/port-app.ts';
 export { findServingProblem } from './core/read/freshness.ts';
 export { spacedBarriers } from './core/read/spaced-barriers.ts';

@@ -1,15 +1,17 @@
 import { randomUUID } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
-import type { SnapshotManifest, Version } from '@metad/kv-store';
+import type { Setting, SnapshotManifest, Version } from '@metad/kv-store';
 import {
   BACKUP_PLACE_SETTING,
   BACKUP_SETTING,
+  HOLD_SETTING,
   KEPT_SESSIONS_LEVEL,
   restoreBackup,
   verifyBackup,
 } from '@metad/kv-store/internal';
-import { UNCONFIRMED_RESTORE, withRestoreHold } from '@metad/metad-api/internal';
+import type { UnconfirmedRestore } from '@metad/metad-api/client';
+import { UNCONFIRMED_RESTORE } from '@metad/metad-api/internal';
 import type { NodeId } from '@metad/raft-core';
 import type { Logger } from 'pino';
 import { type BackupInput, inputName, withBackupFile } from '../backup-streams/backup-input.ts';
@@ -110,4 +112,18 @@ export async function restoreIfAsked(
   logger.info(ONE_RESTORE_ADVICE.join(' '));
   if (!trustBackup) logger.warn(UNCONFIRMED_RESTORE.message);
   if (warning !== null) logger.warn(warning);
+}
+
+/**
+ * Adds the hold to the settings of a restored cluster, or removes it if `backup` is null. If the backup is of a cluster
+ * that was itself not confirmed, the earlier hold stays, because the grants are as old as that first backup.
+ */
+function withRestoreHold(
+  kept: readonly Setting[],
+  before: readonly Setting[],
+  backup: UnconfirmedRestore | null,
+): Setting[] {
+  const others = kept.filter(([name]) => name !== HOLD_SETTING);
+  if (backup === null) return others;
+  return [...others, [HOLD_SETTING, new Map(before).get(HOLD_SETTING) ?? JSON.stringify(backup)]];
 }

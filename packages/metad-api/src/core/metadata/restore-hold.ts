@@ -1,4 +1,4 @@
-import { type Setting, writeOf } from '@metad/kv-store';
+import { writeOf } from '@metad/kv-store';
 import { HOLD_SETTING, type SettingsReader } from '@metad/kv-store/internal';
 import type { UnconfirmedRestore } from '../../client/cluster-status.ts';
 import { type Problem, unavailable } from '../http/problem.ts';
@@ -17,20 +17,6 @@ const RETRY_MS = 500;
 export function unconfirmedRestoreIn(view: Pick<SettingsReader, 'setting'>): UnconfirmedRestore | undefined {
   const text = view.setting(HOLD_SETTING);
   return text === undefined ? undefined : JSON.parse(text);
-}
-
-/**
- * Adds the hold to the settings of a restored cluster, or removes it if `backup` is null. If the backup is of a cluster
- * that was itself not confirmed, the earlier hold stays, because the grants are as old as that first backup.
- */
-export function withRestoreHold(
-  kept: readonly Setting[],
-  before: readonly Setting[],
-  backup: UnconfirmedRestore | null,
-): Setting[] {
-  const others = kept.filter(([name]) => name !== HOLD_SETTING);
-  if (backup === null) return others;
-  return [...others, [HOLD_SETTING, new Map(before).get(HOLD_SETTING) ?? JSON.stringify(backup)]];
 }
 
 export interface RestoreHoldOptions {
