@@ -97,14 +97,13 @@ export function* mappingLeaves(
   size: WriteSize,
 ): Steps<Checked<Leaf[]>> {
   const reader = new MappingReader(limits, size, network);
-  yield* reader.read(path, document);
-  return reader.problem === null ? ok([...reader.leaves]) : refuse(reader.problem);
+  const problem = yield* reader.read(path, document);
+  return problem === null ? ok([...reader.leaves]) : refuse(problem);
 }
 
 /** Converts a document into leaves, and stops at the first problem. */
 class MappingReader {
   readonly leaves = new Map<string, string>();
-  problem: Problem | null = null;
   readonly #limits: LeafLimits;
   readonly #size: WriteSize;
   readonly #network: NamedNetwork;
@@ -116,57 +115,38 @@ class MappingReader {
   }
 
   /** Adds the leaves of a document at `path`, in which the client's address must be canonical. */
-  *read(path: string, document: JsonValue): Steps<void> {
+  *read(path: string, document: JsonValue): Steps<Problem | null> {
     if (
       this.#size.steps.shouldYieldAfter(1, path.length + (typeof document === 'string' ? document.length : 0))
     )
       yield;
-    const depth = segmentsOf(path).length;
-    if (depth <= 1 && !isJsonObject(document)) {
-      this.problem ??= badRequest(
-        depth === 0
-          ? 'mappings: expected an object with a mapping for each IP address'
-          : `the mapping of ${path.slice(1)} must be an object`,
-      );
-    } else if (isJsonObject(document)) {
-      yield* this.#readFields(path, document);
-    } else {
-      yield* this.#readTarget(path, document);
-    }
+    if (isJsonObject(document)) return yield* this.#readFields(path, document);
+    if (path === ROOT) return badRequest('mappings: expected an object with a mapping for each IP address');
+    if (segmentsOf(path).length === 1) return badRequest(`the mapping of ${path.slice(1)} must be an object`);
+    const target = isJsonArray(document)
+      ? yield* this.#readLayers(path, document)
+      : this.#readPath(path, 'the target', document);
+    return target.type === 'ok' ? this.#size.addLeaf(this.leaves, path, target.value) : target.problem;
   }
 
-  *#readFields(path: string, object: JsonObject): Steps<void> {
+  *#readFields(path: string, object: JsonObject): Steps<Problem | null> {
     const excess = findPathExcess(path, this.#limits);
-    if (excess !== null) this.problem ??= badRequest(describePathExcess(excess, this.#limits));
-    const seenClients = new Set<string>();
+    if (excess !== null) return badRequest(describePathExcess(excess, this.#limits));
+    const clients = new Set<string>();
     for (const rawKey of Object.keys(object)) {
-      if (this.problem !== null) return;
-      const key =
-        path === ROOT ? this.#readClient(rawKey, seenClients) : this.#readKey(rawKey.toWellFormed());
-      if (key !== null) yield* this.read(joinPath(path, `/${key}`), object[rawKey] ?? null);
+      const key = path === ROOT ? clientIn(this.#network, rawKey) : rawKey.toWellFormed();
+      if (key === null) return notAClient(this.#network, rawKey);
+      if (path === ROOT) {
+        // With two spellings of one address, it would be unclear which mapping applies.
+        if (clients.has(key)) return badRequest(`the IP address ${key} occurs twice`);
+        clients.add(key);
+      } else if (key === '' || key === '.' || key === '..' || key.includes('/')) {
+        return badRequest(`the mapping key ${JSON.stringify(key)} must be a single name, not a path`);
+      }
+      const problem = yield* this.read(joinPath(path, `/${key}`), object[rawKey] ?? null);
+      if (problem !== null) return problem;
     }
-  }
-
-  /** Refuses two spellings of one address, as it would be unclear which mapping applies. */
-  #readClient(spelling: string, seenClients: Set<string>): string | null {
-    const address = clientIn(this.#network, spelling);
-    if (address === null) this.problem = notAClient(this.#network, spelling);
-    else if (seenClients.has(address)) this.problem = badRequest(`the IP address ${address} occurs twice`);
-    else seenClients.add(address);
-    return address;
-  }
-
-  #readKey(key: string): string | null {
-    if (key !== '' && key !== '.' && key !== '..' && !key.includes('/')) return key;
-    this.problem = badRequest(`the mapping key ${JSON.stringify(key)} must be a single name, not a path`);
     return null;
-  }
-
-  *#readTarget(path: string, target: JsonValue): Steps<void> {
-    const value = isJsonArray(target)
-      ? yield* this.#readLayers(path, target)
-      : this.#readPath(path, 'the target', target);
-    this.problem = value.type === 'ok' ? this.#size.addLeaf(this.leaves, path, value.value) : value.problem;
   }
 
   /** Checks a list of layers, and returns it in its stored form: as JSON. */
