@@ -222,7 +222,10 @@ export class MemberCalls {
     }
   }
 
-  /** Sets the voters, after the new ones have caught up. A voter that is far behind would delay every commit. */
+  /**
+   * Sets the voters, after the new ones have caught up. A voter that is far behind would delay every commit. Raft refuses a
+   * new voter that is silent, so this also waits for a node that has paused, as a busy one does after its start.
+   */
   async #setVoters(voters: readonly NodeId[], change: PendingChange): Promise<CallOutcome> {
     const { node, admissions } = this.#options;
     // Half of the time is for catching up, and half for the change itself.
@@ -234,8 +237,10 @@ export class MemberCalls {
     );
     const behind = ({ peers }: RaftStatus) =>
       added.filter((id) => (peers.get(id)?.matched ?? lastLog.index) < lastLog.index);
+    const areReady = (status: RaftStatus) =>
+      behind(status).length === 0 && added.every((id) => status.peers.get(id)?.recentlyActive !== false);
     await node.until(
-      (status) => status.role !== 'leader' || behind(status).length === 0 || change.findRefusal() !== null,
+      (status) => status.role !== 'leader' || areReady(status) || change.findRefusal() !== null,
       halfTicks,
     );
     const refusal = change.findRefusal();

@@ -267,6 +267,30 @@ describe('a change of voters', () => {
     expect(leader.node.status().membership.membership.configs).toEqual([[1]]);
   });
 
+  test('waits for a learner that has the whole log, but has paused', async () => {
+    await cluster.close();
+    cluster = new NodeCluster(2);
+    leader = await cluster.leader();
+    await leader.node.readBarrier();
+    const paused = nodeId(3 - leader.id);
+    await execute({ type: 'changeMembership', voters: [leader.id] });
+    const record = { addr: `127.0.0.1:${21000 + paused}` };
+    await leader.node.changeMembership({ type: 'addLearner', node: paused, record }, 500);
+    await leader.node.until(({ peers, lastLog }) => peers.get(paused)?.matched === lastLog.index, 500);
+    cluster.cut(paused);
+    await leader.node.until(({ peers }) => peers.get(paused)?.recentlyActive === false, 500);
+
+    const voters = [nodeId(1), nodeId(2)];
+    const promotion = calls(leader, { membershipPatienceTicks: 1000 }).execute({
+      type: 'changeMembership',
+      voters,
+    });
+    await leader.node.until(() => false, 5);
+    cluster.heal();
+
+    expect(await promotion).toMatchObject({ type: 'done', membership: { configs: [voters] } });
+  });
+
   test('does not wait for a voter that is already down', async () => {
     await cluster.close();
     cluster = new NodeCluster(3);
