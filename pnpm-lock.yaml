@@ -7,8 +7,8 @@ settings:
 catalogs:
   default:
     '@hono/node-server':
-      specifier: 2.2.0
-      version: 2.2.0
+      specifier: 2.2.1
+      version: 2.2.1
     '@hono/zod-openapi':
       specifier: 1.8.1
       version: 1.8.1
@@ -61,8 +61,8 @@ catalogs:
       specifier: 5.7.1
       version: 5.7.1
     lru-cache:
-      specifier: 11.6.12
-      version: 11.6.12
+      specifier: 11.6.15
+      version: 11.6.15
     modern-tar:
       specifier: 0.8.7
       version: 0.8.7
@@ -285,7 +285,7 @@ importers:
     dependencies:
       '@hono/node-server':
         specifier: 'catalog:'
-        version: 2.2.0(hono@5.0.10)
+        version: 2.2.1(hono@5.0.10)
       '@hono/zod-openapi':
         specifier: 'catalog:'
         version: 1.8.1(hono@5.0.10)(zod@4.7.4)
@@ -303,7 +303,7 @@ importers:
         version: 2.5.0
       lru-cache:
         specifier: 'catalog:'
-        version: 11.6.12
+        version: 11.6.15
       yaml:
         specifier: 'catalog:'
         version: 2.9.1
@@ -409,8 +409,8 @@ packages:
     resolution: {integrity: sha512-ooWCrlZP11i8GImSjTHYHLkvFDP48nS4+204nGb1RiX/WXYHmJA2III9/e2DWVabCESdW7hBAEzHRqUn9OUVvQ==}
     engines: {node: '>=0.1.90'}
 
-  '@hono/node-server@2.2.0':
-    resolution: {integrity: sha512-eRiJ2DMgLE5RPSUmU/MApJpXf5TqK3RnGdqXldPExzX/90FdXN4o92r4TDSXowMSEJ6HSNJB6XfBiuiGsqdP4g==}
+  '@hono/node-server@2.2.1':
+    resolution: {integrity: sha512-+QkkvjjC2x+i3WZ6dVjnb39ahAq4ouV4wzd+SDvjqpI4myAyegObZr/WOIjKdNsJHFcYhBZ3vE29DrlsABDF8Q==}
     engines: {node: '>=22.12.0'}
     peerDependencies:
       hono: ^4 || ^5.0.0-0
@@ -1138,8 +1138,8 @@ packages:
     resolution: {integrity: sha512-WkUDrojuJs0xkgGf2udWxa3yGBRxPtxUkB79i6aCZLRgc7PM8fZe9TosfPDcvEpQZbuFASnHYmRLBLUbmLOIIA==}
     engines: {node: '>= 12.0.0'}
 
-  lru-cache@11.6.12:
-    resolution: {integrity: sha512-PiUC81tV7TwirRvX2PBnfYhPUPx1W8avduNrjJbDONu7dRjd7D5/834l/+D1iPy04hQ0ZgL5LP/vI/ZE+dBWLg==}
+  lru-cache@11.6.15:
+    resolution: {integrity: sha512-aYVbQBcl5th1JBw8wSCs/1WPT7VyuT2BOeAq9zcp0SeNA0OWSsjhv6AudMS8L5zssPO9ejzVaZD63HDAQZoVgA==}
     engines: {node: 20 || >=22}
 
   magic-string@1.5.1:
@@ -1570,7 +1570,7 @@ snapshots:
       '@loaderkit/resolve': 1.0.7
       cjs-module-lexer: 1.4.3
       fflate: 0.8.4
-      lru-cache: 11.6.12
+      lru-cache: 11.6.15
       semver: 7.8.6
       typescript: 5.6.1-rc
       validate-npm-package-name: 5.0.1
@@ -1626,7 +1626,7 @@ snapshots:
   '@colors/colors@1.5.0':
     optional: true
 
-  '@hono/node-server@2.2.0(hono@5.0.10)':
+  '@hono/node-server@2.2.1(hono@5.0.10)':
     dependencies:
       hono: 5.0.10
 
@@ -2161,7 +2161,7 @@ snapshots:
       lightningcss-win32-arm64-msvc: 1.33.0
       lightningcss-win32-x64-msvc: 1.33.0
 
-  lru-cache@11.6.12: {}
+  lru-cache@11.6.15: {}
 
   magic-string@1.5.1:
     dependencies:

@@ -21,7 +21,7 @@ jobs:
       - uses: actions/checkout@v6
         with:
           persist-credentials: false
-      - run: npx --yes pnpm@12.31.0 audit --audit-level moderate
+      - run: npx --yes pnpm@12.32.0 audit --audit-level moderate
 
   go:
     runs-on: ubuntu-24.04

@@ -23,7 +23,7 @@ const COMPILER_OPTIONS = {
 
 const { catalog } = parse(read('pnpm-workspace.yaml'));
 const NPM = 'npm install --prefer-offline --no-audit';
-const PNPM = 'npx --yes pnpm@12.31.0 add --prefer-offline --ignore-scripts';
+const PNPM = 'npx --yes pnpm@12.32.0 add --prefer-offline --ignore-scripts';
 /** Our adapters accept this hono and this zod as peers. This better-sqlite3 is shared with kv-store. */
 const OWN_PACKAGES = `hono@4.11.2 zod@4.0.0 better-sqlite3@${catalog['better-sqlite3']}`;
 const PROJECTS = [
