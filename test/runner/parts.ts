@@ -90,17 +90,6 @@ const MAIN = [
 
 export const SHORT_PASS_FILES = find(...SHORT_PASS.files, ...SHORT_PASS.alone);
 
-/**
- * These take minutes each, which is too long for one machine that runs all parts. They run only if a part is named, as in
- * each job of the workflow.
- */
-export const ONLY_IN_NAMED_PARTS = find(
-  'test/faults/{guests,waits,flips/flipped-rows}.test.ts',
-  'test/e2e/setup/{cluster,mishaps}.test.ts',
-  'test/installation/libraries.test.ts',
-  'test/simulation/node/mutants/caught.test.ts',
-);
-
 /** Test files begin in this order, so that no long file runs alone at the end. */
 export const START_ORDER = [
   // These take a minute or more.

@@ -4,14 +4,7 @@ import { once } from 'node:events';
 import { existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import {
-  ONLY_IN_NAMED_PARTS,
-  PARTS,
-  type Parts,
-  ROOT,
-  SHORT_PASS_FILES,
-  UNPACKAGED_PROGRAMS,
-} from './parts.ts';
+import { PARTS, type Parts, ROOT, SHORT_PASS_FILES, UNPACKAGED_PROGRAMS } from './parts.ts';
 import { showProgress } from './progress-reporter.ts';
 
 // The command lines of `npm test`, `test:all`, `test:long` and `test:system`.
@@ -57,9 +50,7 @@ function forEachChange(): Suite {
     env: { TEST_SHORT_PASS: '1' },
   });
   const first = [...MAIN_FILES, ...BROAD_FILES];
-  const rest = [...PARTS.all.values()]
-    .flat()
-    .filter((file) => ![...first, ...ONLY_IN_NAMED_PARTS].includes(file));
+  const rest = [...PARTS.all.values()].flat().filter((file) => !first.includes(file));
   return {
     parts: runsOf(PARTS.all, {})
       .set('main', main)
