@@ -34,7 +34,7 @@ export class GroupNode extends TenantNode {
     await node.write('PUT', '/v1/profiles/shop', {});
     for (let n = 1; n <= hosts; n += 1) await node.register(`web-${n}`, addressOf(n), { profiles: ['shop'] });
     await node.write('PUT', '/v1/data/_metad/groups/shop', group);
-    node.apps.sweepCaches();
+    node.apps.maintain();
     return node;
   }
 

@@ -62,7 +62,7 @@ const READ_TURN_MS = 5;
 /** How long open requests may take to finish when the node stops. */
 const STOP_GRACE_MS = 5_000;
 
-const CACHE_SWEEP_INTERVAL_MS = 1_000;
+const MAINTENANCE_INTERVAL_MS = 1_000;
 
 interface WorkerData extends HttpThreadData {
   /** Connects this thread with the consensus thread. */
@@ -456,7 +456,7 @@ function createApps(
     isRestart,
     onError,
   });
-  setInterval(apps.sweepCaches, CACHE_SWEEP_INTERVAL_MS).unref();
+  setInterval(apps.maintain, MAINTENANCE_INTERVAL_MS).unref();
   loadMeter.start(() => apps.budgets().waits);
   logStaleness(apps.staleness, { replica, config, logger });
   clusterRoutes(apps.manage.app, (task, signal) => replica.runTask(task, signal));

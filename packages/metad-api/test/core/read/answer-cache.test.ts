@@ -110,7 +110,7 @@ test.for([...WORLDS, FIELDS])('$name: a cached response equals a new read of its
           const batch = replica.applyAll(commands.map((command) => writeOf([command])));
           if (publication === 'reset')
             replica.publish({ ...batch, changes: [{ type: 'reset', version: batch.version }] });
-          for (let sweep = 0; sweep < sweeps; sweep += 1) apps.sweepCaches();
+          for (let sweep = 0; sweep < sweeps; sweep += 1) apps.maintain();
           // The first client asks again, so that some answers come from the cache however much the writes change.
           for (const client of [...clients, ...clients.slice(0, 1)])
             for (const path of isOnlySelf ? ['/self'] : world.queries)
@@ -167,7 +167,7 @@ async function fleet(hosts: number, settings = {}) {
 }
 
 function sweepAll(node: TestNode) {
-  for (let round = 0; round < 4; round += 1) node.apps.sweepCaches();
+  for (let round = 0; round < 4; round += 1) node.apps.maintain();
 }
 
 test.each(['true', 'false'])('the responses of removed hosts leave the cache, with data=%s', async (data) => {
@@ -207,7 +207,7 @@ test('a sweep between a shared write and its first reader costs the other reader
   await fillCache();
   sweepAll(node);
   await node.write('PUT', '/v1/data/shop/release', '2');
-  node.apps.sweepCaches();
+  node.apps.maintain();
   const { misses } = node.apps.cache();
   await readAll();
   expect(node.apps.cache().misses).toBe(misses + 1);

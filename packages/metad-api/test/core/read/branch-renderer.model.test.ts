@@ -260,7 +260,7 @@ test('a response that is assembled from shared parts equals an uncached read of 
               replica.publish({ ...batch, changes: [{ type: 'reset', version: batch.version }] });
           }
           for (const error of await Promise.all(checks)) if (error !== null) throw error;
-          for (let sweep = 0; sweep < sweeps; sweep += 1) apps.sweepCaches();
+          for (let sweep = 0; sweep < sweeps; sweep += 1) apps.maintain();
           expect(apps.cache().bytes).toBeLessThanOrEqual(limits.maxAnswerCacheBytes);
         }
 

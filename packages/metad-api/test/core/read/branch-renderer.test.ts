@@ -114,7 +114,7 @@ test.for([{}, { rules: privateKeys }])(
     const readAll = () => Promise.all(NUMBERS.map((n) => node.json('/self', clientOf(n))));
     for (const value of ['first', 'second', 'third']) {
       await change(value);
-      node.apps.sweepCaches();
+      node.apps.maintain();
       takeReads();
       for (const body of await readAll()) expect(body).toHaveProperty('hosts.i-3.v0', value);
     }

@@ -49,7 +49,7 @@ test('without a group, no timer runs and nothing is written', async () => {
   await node.write('DELETE', '/v1/data/_metad');
   await node.pass(500);
   const writes = node.replica.writes.length;
-  node.apps.sweepCaches();
+  node.apps.maintain();
   expect([await node.ask(1, 'up'), await node.ask(1, 'take'), node.clock.timersLater()]).toEqual([
     405, 405, 0,
   ]);

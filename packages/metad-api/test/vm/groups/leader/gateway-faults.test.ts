@@ -18,7 +18,7 @@ async function nodeWithMember() {
     }
   };
   const isPresent = () => node.replica.state.read((view) => view.value('data', '/live/web')) !== undefined;
-  node.apps.sweepCaches();
+  node.apps.maintain();
   await pass(12, { isGatewayUp: true });
   expect(await node.relay('/group/up', { method: 'PUT' })).toBe(
     '200 {"group":"shop","interval":5,"slot":null}',
