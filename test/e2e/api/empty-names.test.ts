@@ -150,6 +150,24 @@ test.for(Object.entries(PLACES))('a path without one name does no more harm: %s'
   );
 });
 
+test('a list without the last name of its path does not replace the list above', async () => {
+  const racks = { racks: [{ ip: 'a' }, { ip: 'b' }] };
+  await request('POST', '/v1/data', racks);
+  const before = (await request('GET', '/v1/data')).text;
+
+  expect((await request('PUT', '/v1/data/racks/', [])).status).toBe(400);
+  expect((await request('PUT', '/v1/data', { 'racks/': [] })).status).toBe(400);
+  expect((await batch({ put: '/v1/data/racks/', value: [] })).status).toBe(400);
+  await expect(client().data.merge('/racks/', [])).rejects.toHaveProperty('kind', 'invalid');
+  const refusal = { output: expect.stringContaining('as if a variable were empty') };
+  expect(await run('put', '/racks/', '-f', fileOf(['c']))).toMatchObject(refusal);
+  expect(await run('put', '/', '-f', fileOf({ 'racks/': ['c'] }))).toMatchObject(refusal);
+  expect(await run('apply', fileOf({ data: { 'racks/': ['c'] } }))).toMatchObject(refusal);
+
+  expect((await request('GET', '/v1/data')).text).toBe(before);
+  expect((await request('PUT', '/v1/data', { 'https://example.com/': ['a'] })).status).toBe(200);
+});
+
 test('an empty name at the top deletes nothing, and a harmless final slash is accepted', async () => {
   await harmOf(async () => undefined, '/');
   for (const [method, path, body, status] of [

@@ -54,9 +54,9 @@ export function putCommand(): Command {
     .addHelpText('after', PUT_NOTES);
   for (const option of formatOptions()) put.addOption(option);
   return put.action(async (path: string, value: string | undefined, flags: PutFlags, command: Command) => {
-    const fault = flags.replace ? findNameFault(path) : null;
-    if (fault !== null) throw usageError(`the path to replace ${fault}`);
     const document = documentOf(value, flags);
+    const fault = flags.replace || Array.isArray(document.tree) ? findNameFault(path) : null;
+    if (fault !== null) throw usageError(`the path to replace ${fault}`);
     const leaseId = flags.lease && enclosingLeaseId();
     if (flags.lease && leaseId === undefined)
       throw usageError('--lease works only inside metadctl lock, which sets METAD_LEASE_ID');

@@ -35,7 +35,7 @@ export class Leaves {
       for (const [key, child] of Object.entries(part)) {
         keys.push(key);
         // As in the API, a key may be a relative path.
-        const fault = findKeyFault(key);
+        const fault = findKeyFault(key, child);
         if (fault !== null) fail(`${JSON.stringify(key)} ${fault}`);
         visit(canonicalPath(path === ROOT ? `/${key}` : `${path}/${key}`), child);
         keys.pop();

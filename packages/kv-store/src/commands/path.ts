@@ -17,23 +17,24 @@ export function canonicalPath(path: string): string {
 /**
  * Says why a write must refuse a path whose canonical form may be another path than the writer meant; null if it is
  * fine. The result completes a sentence that begins with the path. An empty variable in `/nodes/$NAME` leaves a final
- * slash, which only a merge can tolerate.
+ * slash, which only a merge can tolerate, and not that of a list, because a list replaces the old items at its path.
  */
 export function findNameFault(path: string, { mayEndInSlash = false } = {}): string | null {
   if (/(?:^|\/)\.\.?(?:\/|$)/.test(path)) return 'has "." or ".." as a name; specify the path directly';
   if (path === '') return 'is empty; for the whole tree, write "/"';
   if (path.includes('//')) return DOUBLE_SLASH;
-  if (mayEndInSlash || path === ROOT || !path.endsWith('/')) return null;
-  return 'ends with "/", as if a variable were empty; add the missing name, or remove the slash';
+  return mayEndInSlash || path === ROOT || !path.endsWith('/') ? null : FINAL_SLASH;
 }
 
+const FINAL_SLASH = 'ends with "/", as if a variable were empty; add the missing name, or remove the slash';
 const DOUBLE_SLASH = 'has "//", as if a variable were empty; add the missing name, or remove one slash';
 
 /** Like `findNameFault`, for a key of a document, which may be a relative path or a URL. */
-export function findKeyFault(key: string): string | null {
+export function findKeyFault(key: string, value: unknown): string | null {
   if (/(?:^|\/)\.\.(?:\/|$)/.test(key)) return 'has ".." as a name; specify the path directly';
   if (/^\/*$/.test(key)) return 'is an empty key; name it or remove it';
-  return /(?<![:/])\/\//.test(key) ? DOUBLE_SLASH : null;
+  if (/(?<![:/])\/\//.test(key)) return DOUBLE_SLASH;
+  return Array.isArray(value) && key.endsWith('/') && !key.includes('://') ? FINAL_SLASH : null;
 }
 
 export function isCanonicalPath(path: string): boolean {

@@ -280,7 +280,7 @@ export class ManagedTree {
    * kept, except that an array in the data replaces the old list.
    */
   async merge(path: string, value: JsonInput, options: TreeWriteOptions = {}): Promise<WriteResult> {
-    const target = this.#target(writtenPath(path, { mayEndInSlash: true }));
+    const target = this.#target(writtenPath(path, { mayEndInSlash: !Array.isArray(value) }));
     return this.#calls.writeIf({ method: 'PUT', target, body: value }, options);
   }
 

@@ -47,8 +47,8 @@ export function checkTarget(c: PortContext, target: Checked<Target>, endpoints: 
 }
 
 /**
- * A final slash is harmless in a merge, and where no name can follow it. `tree-routes.ts` decides for a POST of all
- * mappings, because the body shows whether it was meant for one client.
+ * A final slash is harmless in a merge, and where no name can follow it. `tree-routes.ts` decides the cases that depend on
+ * the body: a list, and a POST of all mappings that may have been meant for one client.
  */
 function mayEndInSlash(method: string, path: string, below: string): boolean {
   if (method !== 'POST' && method !== 'DELETE') return true;

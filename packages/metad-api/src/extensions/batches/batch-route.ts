@@ -261,11 +261,8 @@ function* readOperation(item: OperationItem, context: BatchContext): Steps<Comma
     );
   }
   const [route = path] = /^\/v1\/[^/]+/.exec(path) ?? [];
-  const misnamed = findNameProblem(
-    written,
-    route,
-    (item.post ?? item.delete) === undefined || path === RULES_TARGET,
-  );
+  const mayRemove = (item.post ?? item.delete) !== undefined || Array.isArray(item.value);
+  const misnamed = findNameProblem(written, route, !mayRemove || path === RULES_TARGET);
   if (misnamed !== null) return refuse(misnamed);
   if (context.records.tops.some((top) => isAtOrBelow(path, top)))
     return yield* context.records.readOperation(item, path, context);

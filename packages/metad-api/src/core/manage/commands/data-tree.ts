@@ -91,7 +91,7 @@ class Flattener {
       if (excess !== null) return excess;
       if (this.#size.steps.shouldYieldAfter(0, key.length)) yield;
       const isName = !key.includes('/') && key !== '' && key !== '.' && key !== '..';
-      const fault = isName ? null : findKeyFault(key);
+      const fault = isName ? null : findKeyFault(key, object[rawKey]);
       if (fault !== null)
         return badRequest(
           `in the object at ${quote(joinPath(this.#base, below || ROOT))}, ${quote(key)} ${fault}`,

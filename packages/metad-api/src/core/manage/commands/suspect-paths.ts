@@ -31,7 +31,7 @@ export interface Suspect {
 type Use = 'allow' | 'forbid' | 'target' | 'condition' | 'scope';
 
 /** Rules out most paths quickly, because every registration of a host passes here. */
-const MAYBE_SUSPECT = /[%*\s,?{[\p{Cf}]|\/(?:self|v1)\b/u;
+const MAYBE_SUSPECT = /[%*\s,?{[\p{Cf}\p{M}]|\/(?:self|v1)\b/u;
 /** The stem of a path that no data can justify. */
 const NO_STEM = '/..';
 const ESCAPE = /%[\da-f]{2}/i;
@@ -42,6 +42,8 @@ function causeIn(name: string, use: Use): string | null {
   if (ESCAPE.test(name))
     return 'is percent-encoded, but only URLs are decoded; write the characters themselves';
   if (use === 'forbid' && /\p{Cf}/u.test(name)) return 'has an invisible character; type the path again';
+  if (use === 'forbid' && name !== name.normalize())
+    return 'has a letter with a separate accent, which does not match the usual single character; convert it to Unicode NFC';
   if (use === 'forbid' && /,$|[?{[]/.test(name))
     return 'looks like a list or a pattern, but the only wildcard is "*"; write one rule for each path';
   if (!name.includes('*')) return null;

@@ -143,7 +143,8 @@ function writeRoutes(app: PortApp, { kind, path, name, document }: TreeRoute, pa
     addRoute(app, route, (c) => {
       const written = { path: c.get('path'), document: c.req.valid('json') };
       const clears = how === 'replace' && written.path === ROOT && isDeepStrictEqual(written.document, {});
-      const missing = clears ? findNameProblem(c.get('http').target, path, false) : null;
+      const needsName = clears || Array.isArray(written.document);
+      const missing = needsName ? findNameProblem(c.get('http').target, path, false) : null;
       if (missing !== null) return respond(c, missing);
       return change(c, c.req.valid('header'), (asked, size) => writeTree(asked, how, written, size));
     });

@@ -15,6 +15,7 @@ test.for([
   ['/web/secre?', 'one rule for each path'],
   ['/web-[12]/secret', 'one rule for each path'],
   ['/web/secret\u200b', 'invisible character'],
+  ['/web/cafe\u0301', 'Unicode NFC'],
   ['/teams/a%40b', 'percent-encoded'],
   ['/v1/data/nodes', 'leave out /v1/data'],
   ['', '"" is empty'],
