@@ -169,7 +169,7 @@ export class TenantPlan {
   }
 }
 
-function crossing(cause: HostConflict['cause'], reader: string, details: Crossing): HostConflict {
+export function crossing(cause: HostConflict['cause'], reader: string, details: Crossing): HostConflict {
   return { cause, host: reader, address: JSON.stringify(details) };
 }
 

@@ -27,6 +27,25 @@ async function openAt(level: number) {
   return calls;
 }
 
+test.for<[string, unknown]>([
+  [`PATCH ${APP}`, { mapping: { peer: ['/sites/a', '/nodes/later/key'] } }],
+  [`PATCH ${APP}`, { rules: [allow('/nodes/later')] }],
+  ['PUT /v1/hosts/parked', { addresses: [], tenant: 'blue', mapping: { peer: '/nodes/later' } }],
+  ['PUT /v1/mapping/10.0.0.9', { peer: '/nodes/later' }],
+  ['PUT /v1/ranges/10.0.1.0/24', { mapping: { peer: '/nodes/later' } }],
+])('at feature level 10, a new host needs expose after %s with %j', async ([line, grant]) => {
+  const { must, refused } = await openAt(TENANT_DATA_LEVEL);
+  await must(line, grant);
+  const value = { addresses: ['10.0.0.7'], tenant: 'red' };
+  const other = { put: '/v1/hosts/late', value: { addresses: [], tenant: 'red' } };
+  const batch = { do: [other, { put: '/v1/hosts/later', value }] };
+  await refused(409, /would read "\/nodes\/later" of the tenant "red"/, 'PUT /v1/hosts/later', value);
+  await refused(409, /"red"/, BATCH, batch);
+  await must(BATCH, { do: [other] });
+  await must(BATCH, { ...batch, expose: true });
+  await must('PUT /v1/hosts/later', value);
+});
+
 describe.for([TENANT_DATA_LEVEL, TENANT_RULE_LEVEL])('at feature level %i', (level) => {
   const open = () => openAt(level);
 
