@@ -1,3 +1,5 @@
+import { rmSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { writeOf } from '@metad/kv-store';
 import { TENANT_DATA_LEVEL, TENANT_RULE_LEVEL } from '@metad/kv-store/internal';
 import { describe, expect, test, vi } from 'vitest';
@@ -98,6 +100,20 @@ test('an export gives another cluster the same exposures, and the same hidden gr
     expect(await one.must(`apply ${folder} --yes`)).toContain('Nothing to change');
   await copy.must(`apply ${copy.fileWith({ exposures: { monitor: {} } })} --yes`);
   expect(await passwordsAt(copy)).toEqual([]);
+});
+
+test('apply --prune warns of an exposure that the files omit, and its advice withdraws it', async () => {
+  const site = await twoTenants();
+  await site.must(`host add monitor ${BLUE} --tenant blue --path peer=/nodes/db --expose`);
+  const folder = site.folderWith('.keep', '');
+  await site.must(`export ${folder}`);
+  const apply = `apply ${folder} --prune default --yes`;
+  expect(await site.must(apply)).not.toContain('omit');
+  rmSync(join(folder, 'exposures.yaml'));
+  expect(await site.must(apply)).toContain('the files omit the exposures of monitor');
+  writeFileSync(join(folder, 'exposures.yaml'), 'monitor: {}\n');
+  await site.must(apply);
+  expect(await passwordsAt(site)).toEqual([]);
 });
 
 test('an export does not show another cluster the data of a removed host or profile', async () => {

@@ -10,10 +10,14 @@ import {
 import type { ExposedPaths, Grant as GrantDocument } from '@metad/metad-api/client';
 import { planExposure } from '../../../operator-shared/src/exposures.ts';
 import { grantOf, targetsOf } from '../../../operator-shared/src/grant.ts';
+import { listUpTo, printable } from '../../../operator-shared/src/text.ts';
 import type { DesiredState } from '../desired-state/desired-state.ts';
+import type { ManageSession } from '../framework/manage-command.ts';
 import type { ActualState } from './actual-state.ts';
 import { stepOf } from './plan-hosts.ts';
 import { joinSteps, PHASE, type Step, VERSION_PLACEHOLDER } from './steps.ts';
+
+const MAX_NAMED = 3;
 
 /**
  * Adds the exposures of the files to the steps. An exposure joins the step that writes its reader, because the cluster
@@ -43,6 +47,21 @@ export function withExposures(
     else if (step.differences.length > 0) all.push({ ...step, subject: `exposures/${reader}` });
   }
   return all;
+}
+
+/** `--prune` keeps these exposures, because `apply --expose` stores them without an entry in the files. */
+export function warnOfUnstatedExposures(
+  { hosts, addresses, ranges, exposures }: DesiredState,
+  actual: ActualState,
+  { warn }: ManageSession,
+): void {
+  const readers = [...(actual.exposures?.keys() ?? [])].filter(
+    (reader) => !exposures.has(reader) && [hosts, addresses, ranges].some((all) => all.has(reader)),
+  );
+  if (readers.length > 0)
+    warn(
+      `the files omit the exposures of ${printable(listUpTo(MAX_NAMED, readers))}, which --prune keeps; state them in exposures.yaml, where READER: {} withdraws one`,
+    );
 }
 
 /**

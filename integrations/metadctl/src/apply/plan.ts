@@ -21,7 +21,7 @@ import type { ManageSession } from '../framework/manage-command.ts';
 import { warningsOfUnreached } from '../hosts/unreached-networks.ts';
 import { type ActualState, type ReadScope, readActualState, rootsOf } from './actual-state.ts';
 import { findSpared, type Spared } from './enrolled-data.ts';
-import { withExposures } from './exposures.ts';
+import { warnOfUnstatedExposures, withExposures } from './exposures.ts';
 import { planData } from './plan-data.ts';
 import { HostPlanner, stepOf } from './plan-hosts.ts';
 import { planProfiles, prunedProfilePaths } from './plan-profiles.ts';
@@ -112,7 +112,7 @@ export async function makePlan(
     hosts: hosts.size + addresses.size + prunedNetworks.size > 0,
     ranges: ranges.size + fullyPrunedNetworks.size > 0,
     networks: networks.size + fullyPrunedNetworks.size > 0,
-    exposures: desired.exposures.size > 0,
+    exposures: desired.exposures.size + fullyPrunedNetworks.size > 0,
     profiles: namesProfiles ? 'needed' : prunedProfiles.length > 0 && 'optional',
     wantsBootFiles(owner) {
       const [host, profile] = [hosts.get(owner), profiles.get(profileNameOf(owner) ?? '')];
@@ -143,6 +143,7 @@ export async function makePlan(
     ...profileSteps.filter((step) => !isLast(step)),
     ...withExposures([...hostSteps, ...planRanges(desired, actual, fullyPrunedNetworks)], desired, actual),
   ];
+  if (fullyPrunedNetworks.size > 0) warnOfUnstatedExposures(desired, actual, session);
   const spared = await findSpared(desired, actual, options.prune, session);
   const dataStepsAt = await planData(desired, actual, { prune: prunedPaths, spared: spared.hosts }, session);
   const stepsAt = (depth: number) => mergeSteps(recordSteps, dataStepsAt(depth));

@@ -88,6 +88,7 @@ function describe(backup: UnconfirmedRestore, grants: Awaited<ReturnType<typeof 
     'All later changes are lost, including revocations. A confirmation makes this access valid again:',
     `  the addresses, rules and tenants of ${plural(hosts, 'host')}, and all ranges (metadctl host list, metadctl range list)`,
     '  the mappings and rules of all addresses without a host (metadctl host list)',
+    '  all exposures to other tenants (metadctl exposure list)',
     `  ${plural(keys.length, 'gateway key')}, with the assigned VLANs (metadctl gateway list)`,
     ...listed(
       keys.map((key) => `${key.name} ${key.fingerprint.slice(0, 12)}, created ${shortTime(key.created)}`),
