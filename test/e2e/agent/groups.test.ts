@@ -92,6 +92,17 @@ describe('a group of agents', { ...LINUX_ONLY, ...skipFor(missingGo) }, () => {
     expect(await cluster.version(1)).toBe(before);
   });
 
+  test('a value outside a group that looks like presence is ordinary data', async () => {
+    await ctl('put', '/notes/ann', 'present since 2020-01-01T00:00:00Z');
+    const folder = cluster.scratch('notes');
+    await ctl('export', folder);
+    const file = join(folder, 'data/notes.yaml');
+    expect(readFileSync(file, 'utf8')).toContain('present since');
+    rmSync(file);
+    await ctl('apply', folder, '--prune', '/notes', '--yes');
+    expect((await cluster.manage(1, 'GET', '/v1/data/notes')).status).toBe(404);
+  });
+
   test('the members reload one at a time', async () => {
     const from = group.reloads.length;
     await untilApplied(await release('second'));

@@ -10,7 +10,6 @@ import {
   writeDurably,
 } from '@metad/kv-store/internal';
 import { BOOT_FILES, bootPathOf } from '@metad/kv-store/internal/vm/host-model';
-import { presentSince } from '@metad/metad-api/internal/vm';
 import { formatYaml } from '../../../operator-shared/src/files/format-yaml.ts';
 import { parseTree } from '../../../operator-shared/src/files/parse-tree.ts';
 import { plural, printable } from '../../../operator-shared/src/text.ts';
@@ -25,6 +24,7 @@ import { type ActualState, type ReadScope, readActualState } from './actual-stat
 import { possiblyEnrolledOwner } from './enrolled-data.ts';
 import { type FolderContent, filesOf } from './export-layout.ts';
 import { LEFTOVERS_FILE, protectLeftovers, readLeftovers } from './leftovers.ts';
+import { findPresence } from './presence.ts';
 
 export interface ExportFlags {
   readonly exclude?: readonly string[];
@@ -64,9 +64,8 @@ export async function exportTo(folder: string, flags: ExportFlags, session: Mana
     },
     session,
   );
-  const permanent = new Map(
-    [...all.values].filter(([path, value]) => !all.leased.has(path) && presentSince(value) === null),
-  );
+  const presence = await findPresence(all.values, session);
+  const permanent = new Map([...all.values].filter(([path]) => !all.leased.has(path) && !presence.has(path)));
   const { actual, omitted } = protectLeftovers(
     withoutEnrolled({ ...all, values: permanent }),
     await readLeftovers(session),

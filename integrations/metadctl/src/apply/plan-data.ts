@@ -1,6 +1,5 @@
 import { isAtOrBelow, parentOf, ROOT } from '@metad/kv-store/internal';
 import type { BatchCondition, HiddenValues } from '@metad/metad-api/client';
-import { presentSince } from '@metad/metad-api/internal/vm';
 import { type Difference, dataDifference } from '../../../operator-shared/src/differences.ts';
 import { branchesAbove } from '../../../operator-shared/src/files/tree.ts';
 import { findUncovered, type Uncovered } from '../../../operator-shared/src/hidden-values.ts';
@@ -12,6 +11,7 @@ import type { ManageSession } from '../framework/manage-command.ts';
 import type { ActualState } from './actual-state.ts';
 import { possiblyEnrolledOwner } from './enrolled-data.ts';
 import { checkExcludedItems } from './excluded-items.ts';
+import { findPresence } from './presence.ts';
 import { PART_LIMITS, PHASE, type Step, unchanged } from './steps.ts';
 
 // Plans the changes of the data tree for `metadctl apply`, in three stages:
@@ -48,6 +48,11 @@ interface ChangeGroup {
   readonly kept: string[];
 }
 
+interface Pruning {
+  readonly prune: readonly string[];
+  readonly spared: ReadonlySet<string>;
+}
+
 /** The maximum number of delete operations in one step. */
 const MAX_STEP_DELETIONS = 500;
 
@@ -64,12 +69,13 @@ interface AllChanges extends ChangeGroup {
 export async function planData(
   desired: DesiredState,
   actual: ActualState,
-  { prune, spared }: { readonly prune: readonly string[]; readonly spared: ReadonlySet<string> },
+  { prune, spared }: Pruning,
   session: ManageSession,
 ): Promise<(depth: number) => Map<string, Step[]>> {
   const { client, signal, warn } = session;
   checkExcludedItems(desired, actual.values).forEach(warn);
-  const changes = compare(desired, actual, prune, spared);
+  const presence = await findPresence(actual.values, session);
+  const changes = compare(desired, actual, { prune, spared, presence });
   // A value must not be pruned only because the file that would state it is empty or was skipped.
   for (const { place: path } of changes.pruned) desired.expectSafeToPrune(`/data${path}`, path);
   const { values, branches, lists } = desired.data;
@@ -98,8 +104,7 @@ export async function planData(
 function compare(
   desired: DesiredState,
   actual: ActualState,
-  prune: readonly string[],
-  spared: ReadonlySet<string>,
+  { prune, spared, presence }: Pruning & { readonly presence: ReadonlySet<string> },
 ): ChangeGroup {
   const { values, lists, branches } = desired.data;
   const all: ChangeGroup = { pruned: [], replaced: [], written: [], kept: [] };
@@ -113,8 +118,7 @@ function compare(
   const isExcluded = matcherOf(desired.exclude);
   for (const [path, from] of actual.values) {
     const { valuePath, hasList } = values.has(path) ? NOTHING_ABOVE : findAbove(path, desired);
-    const isSpared =
-      isExcluded(path) || spared.has(possiblyEnrolledOwner(path)) || presentSince(from) !== null;
+    const isSpared = isExcluded(path) || spared.has(possiblyEnrolledOwner(path)) || presence.has(path);
     const isRemovable = !values.has(path) && !isSpared;
     const isPruned = isRemovable && prune.some((root) => isAtOrBelow(path, root));
     const isReplaced =
