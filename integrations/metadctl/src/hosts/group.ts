@@ -110,7 +110,10 @@ async function freeSlot(session: ManageSession, host: string, flags: WriteFlags)
   if (group === undefined) throw notFound(`${printable(host)} holds no reload slot`);
   const result = { group: group.name, host };
   const value = () => host;
-  if (flags.dry_run) return show(result, { table: () => 'This was a dry run; nothing was changed.', value });
+  if (flags.dry_run) {
+    const effect = `${printable(host)} would lose its slot, and the next member of ${group.name} would reload.`;
+    return show(result, { table: () => `${effect}\nThis was a dry run; nothing was changed.`, value });
+  }
   if (!flags.yes)
     await confirm(
       `Take the slot from ${printable(host)}, and let the next member of ${group.name} reload?`,

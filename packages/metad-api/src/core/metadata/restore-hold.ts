@@ -56,9 +56,14 @@ export class RestoreHold {
     this.stop = trustsBackup ? clock.every(RETRY_MS, confirm) : () => undefined;
   }
 
+  /** Must not be read inside a transaction. */
+  get refusesGuests(): boolean {
+    return !this.#parts.trustsBackup && this.#isHeld();
+  }
+
   /** Returns the refusal of all guests and gateways, or null. This code runs for every read, outside a transaction. */
   findProblem(): Problem | null {
-    if (this.#parts.trustsBackup || !this.#isHeld()) return null;
+    if (!this.refusesGuests) return null;
     if (!this.#hasRefused) this.#parts.onUnconfirmedRestore?.(UNCONFIRMED_RESTORE.message);
     this.#hasRefused = true;
     return UNCONFIRMED_RESTORE;

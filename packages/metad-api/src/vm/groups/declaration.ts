@@ -38,9 +38,8 @@ function numberField(unit: string, min: number, max: number): Field {
 
 function isPresenceBranch(path: string): boolean {
   const isReserved = [ROOT, ...OWNED_AREAS].includes(path) || isAtOrBelow(path, '/_metad');
-  return (
-    path.length <= MAX_PATH_CHARACTERS && isCanonicalPath(path) && findNameFault(path) === null && !isReserved
-  );
+  const isPlain = isCanonicalPath(path) && findNameFault(path) === null && !path.includes('*');
+  return path.length <= MAX_PATH_CHARACTERS && isPlain && !isReserved;
 }
 
 const HOST = textField('the name of a host', (text) => HOST_NAME.test(text));

@@ -1,5 +1,5 @@
-import type { Operations, Version } from '@metad/kv-store';
-import { GROUPS_LEVEL, isAtOrBelow, ROOT, type StateView } from '@metad/kv-store/internal';
+import type { Leaf, Operations, Version } from '@metad/kv-store';
+import { GROUPS_LEVEL, isAtOrBelow, parentOf, ROOT, type StateView } from '@metad/kv-store/internal';
 import { dataPathOf, type HostRecord } from '@metad/kv-store/internal/vm';
 import type { Identity } from '../../core/credentials/credential.ts';
 import { findLack } from '../../core/credentials/permission.ts';
@@ -33,32 +33,53 @@ export function readCandidate(view: StateView, host: string): Candidate | null {
   return { host, id: record.id, profiles: record.profiles, tenant };
 }
 
-/** The groups of one version. If two groups claim the same host, profile or branch, the first by name gets it. */
+/**
+ * The groups of one version. A write that makes two groups conflict is refused, but concurrent writes and the cluster port
+ * can still do that. The first group by name then gets a host or a profile, and neither writes to a shared branch.
+ */
 export class GroupIndex {
   readonly byName = new Map<string, Group>();
   /** What is wrong with the declaration of a group. */
   readonly faults = new Map<string, string>();
+  readonly conflicts = new Set<string>();
   readonly #byClaim = new Map<string, Group>();
 
   constructor(declared: ReturnType<typeof parseGroups>) {
+    const overlapping = this.#findOverlaps(declared.map(({ group }) => group));
     for (const { group: given, fault } of declared) {
-      const { name, profile, hosts, presence, tenant } = given;
-      const group = this.#byClaim.has(`branch ${presence}`) ? { ...given, presence: null } : given;
+      const { name, profile, hosts, tenant } = given;
+      const group = overlapping.has(given) ? { ...given, presence: null } : given;
       this.byName.set(name, group);
-      // The tenant is part of the claim, so that each tenant can have a group for a profile that they share.
       const members = [...hosts.map((one) => `host ${one}`), ...(profile ? [`profile ${profile}`] : [])];
-      const claims = [
-        ...members.map((one) => `${one}\n${tenant}`),
-        ...(presence ? [`branch ${presence}`] : []),
-      ];
-      for (const claim of claims) {
-        const owner = this.#byClaim.getOrInsert(claim, group);
-        if (owner !== group)
-          this.faults.set(name, `the group ${owner.name} already has the ${claim.split('\n')[0]}`);
+      for (const member of members) {
+        // The tenant is part of the claim, so that each tenant can have a group for a profile that they share.
+        const owner = this.#byClaim.getOrInsert(`${member}\n${tenant}`, group);
+        if (owner !== group) this.#noteConflict([owner, group], `both have the ${member}`);
       }
       if (members.length === 0) this.faults.set(name, 'the group has no members; set "profile" or "hosts"');
       if (fault !== null) this.faults.set(name, fault);
     }
+  }
+
+  /** Returns the groups whose presence is at, above or below that of another group. */
+  #findOverlaps(groups: readonly Group[]): Set<Group> {
+    const byBranch = Map.groupBy(groups, ({ presence }) => presence);
+    const overlapping = new Set<Group>();
+    for (const group of groups)
+      for (let path = group.presence; path !== null; path = parentOf(path)) {
+        const other = byBranch.get(path)?.find((one) => one !== group);
+        if (other === undefined) continue;
+        overlapping.add(group).add(other);
+        this.#noteConflict([group, other], `both have their presence at or below ${path}`);
+      }
+    return overlapping;
+  }
+
+  #noteConflict(groups: readonly Group[], cause: string): void {
+    const names = groups.map(({ name }) => name).sort();
+    const text = `the groups ${names.join(' and ')} ${cause}`;
+    this.conflicts.add(text);
+    for (const name of names) this.faults.set(name, text);
   }
 
   /** A group that lists the host takes precedence. After that, a later profile does. */
@@ -133,21 +154,21 @@ export class Groups {
 
   /** Refuses a write of an invalid declaration. This code runs for every write. */
   readonly findInvalid = (operations: Operations, identity: Identity): Problem | null => {
-    let names: Set<string> | undefined;
-    for (const operation of operations) {
-      if (!('leaves' in operation) || operation.tree !== 'data') continue;
-      for (const leaf of operation.leaves) {
-        if (!isAtOrBelow(leaf[0], GROUPS)) continue;
-        const problem = names === undefined ? this.#findObstacle(identity) : null;
-        if (problem !== null) return problem;
-        const parsed = parseLeaf(leaf);
-        if ('fault' in parsed) return badRequest(parsed.fault);
-        names ??= new Set(this.index.byName.keys());
-        if (names.add(parsed.name).size > MAX_GROUPS)
-          return badRequest(`a cluster can have at most ${MAX_GROUPS} groups; delete some first`);
-      }
-    }
-    return null;
+    if (!operations.some((one) => leavesOf(one).some(isOfGroup))) return null;
+    const obstacle = this.#findObstacle(identity);
+    if (obstacle !== null) return obstacle;
+    for (const parsed of operations.flatMap(leavesOf).filter(isOfGroup).map(parseLeaf))
+      if ('fault' in parsed) return badRequest(parsed.fault);
+    const leaves = declarationsAfter(
+      operations,
+      this.#feed.read((view) => view.leaves('data', GROUPS)),
+    );
+    if (new Set(leaves.map((leaf) => parseLeaf(leaf).name)).size > MAX_GROUPS)
+      return badRequest(`a cluster can have at most ${MAX_GROUPS} groups; delete some first`);
+    const [conflict] = new GroupIndex(parseGroups(leaves)).conflicts.difference(this.index.conflicts);
+    return conflict === undefined
+      ? null
+      : { reason: 'conflict', message: `after this write, ${conflict}; change one of them` };
   };
 
   #findObstacle(identity: Identity): Problem | null {
@@ -157,6 +178,28 @@ export class Groups {
     const message = `groups need feature level ${GROUPS_LEVEL}; finish the upgrade of all nodes`;
     return { reason: 'conflict', message };
   }
+}
+
+function leavesOf(operation: Operations[number]): readonly Leaf[] {
+  return 'leaves' in operation && operation.tree === 'data' ? operation.leaves : [];
+}
+
+function isOfGroup([path]: Leaf): boolean {
+  return isAtOrBelow(path, GROUPS);
+}
+
+/** Returns the leaves below `GROUPS` as a write would leave them. */
+function declarationsAfter(operations: Operations, stored: readonly Leaf[]): Leaf[] {
+  const leaves = new Map(stored);
+  for (const one of operations) {
+    if (!('tree' in one) || one.tree !== 'data') continue;
+    const removed = new Set('paths' in one ? one.paths : 'path' in one ? [one.path] : []);
+    for (const leaf of removed.size === 0 ? [] : leaves.keys())
+      for (let path: string | null = leaf; path !== null; path = parentOf(path))
+        if (removed.has(path)) leaves.delete(leaf);
+    for (const leaf of leavesOf(one).filter(isOfGroup)) leaves.set(...leaf);
+  }
+  return [...leaves];
 }
 
 function readClient(view: StateView, client: string): CachedClient | null {

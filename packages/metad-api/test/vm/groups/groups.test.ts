@@ -1,5 +1,6 @@
+import { HOLD_SETTING } from '@metad/kv-store/internal';
 import { expect, test } from 'vitest';
-import { addressOf, GroupNode, SHOP } from '../../support/group-node.ts';
+import { addressOf, GroupNode, SHOP, TTL_MS } from '../../support/group-node.ts';
 import { TenantNode } from '../../support/tenant-node.ts';
 import { JSON_TYPE } from '../../support/test-node.ts';
 
@@ -11,7 +12,7 @@ test.each([
   [{ profile: { a: 'b' } }, 'expected one of the settings'],
   [{ hosts: 'web-1' }, 'expected a list of at most 256 hosts'],
   [{ hosts: Array(257).fill('a') }, 'hosts/256: expected a list'],
-  ...['/', 'live', '/live/', '/nodes', '/_metad/x'].map(
+  ...['/', 'live', '/live/', '/live/*', '/nodes', '/_metad/x'].map(
     (presence) => [{ presence }, 'expected a branch'] as const,
   ),
 ] as const)('the declaration %j is refused', async (settings, message) => {
@@ -70,15 +71,55 @@ test('a host of another tenant is no member, and a listed host belongs to the gr
   expect(await node.ask(3, 'take')).toBeNull();
 });
 
-test('a second group for the same branch gets a warning, and no presence', async () => {
-  const node = await GroupNode.open(1);
-  await node.write('PUT', '/v1/data/_metad/groups/twin', { hosts: ['web-1'], presence: SHOP.presence });
-  await node.join(1);
-  expect([node.present, (await node.group('twin'))?.warning, node.apps.groupWarnings()]).toEqual([
-    [],
-    'the group shop already has the branch /live/shop',
-    1,
+test.each([
+  [{ hosts: ['db'], presence: '/live/shop' }, 'both have their presence at or below /live/shop'],
+  [{ hosts: ['db'], presence: '/live/shop/sub' }, 'both have their presence at or below /live/shop'],
+  [{ hosts: ['db'], presence: '/live', tenant: 'red' }, 'both have their presence at or below /live'],
+  [{ profile: 'shop' }, 'both have the profile shop'],
+])('a second group %j is refused', async (settings, cause) => {
+  const node = await GroupNode.open(0);
+  const response = await node.manage('PUT', '/v1/data/_metad/groups/aaa', settings);
+  expect([response.status, await response.text()]).toEqual([
+    409,
+    expect.stringContaining(`the groups aaa and shop ${cause}`),
   ]);
+});
+
+test('one write can rename a group, or pass its branch to another group', async () => {
+  const node = await GroupNode.open(0);
+  await node.write('POST', '/v1/data/_metad/groups', { aaa: SHOP });
+  const other = { hosts: ['db'], presence: SHOP.presence };
+  await node.write('PUT', '/v1/data/_metad/groups', { other, aaa: { presence: '/live/aaa' } });
+  expect(node.apps.groupWarnings()).toBe(0);
+});
+
+test('if two groups get one branch without a check, the branch stays as it is', async () => {
+  const node = await GroupNode.open(2);
+  await node.join(1);
+  const settings = { presence: SHOP.presence, 'hosts/0': 'web-2' };
+  const leaves = Object.entries(settings).map(
+    ([key, value]) => [`/_metad/groups/aaa/${key}`, value] as const,
+  );
+  node.replica.applyAll([{ type: 'merge', tree: 'data', leaves }]);
+  await node.join(2);
+  await node.pass(3 * TTL_MS);
+  expect([node.present, (await node.group())?.warning, node.apps.groupWarnings()]).toEqual([
+    [1],
+    'the groups aaa and shop both have their presence at or below /live/shop',
+    2,
+  ]);
+  await node.write('PUT', '/v1/data/_metad/groups/shop/ttl', 9);
+});
+
+test('no member or slot expires until a restore is confirmed', async () => {
+  const node = await GroupNode.open(1);
+  await node.join(1);
+  await node.ask(1, 'take');
+  node.replica.holdBack();
+  node.replica.applyAll([{ type: 'setSettings', settings: [[HOLD_SETTING, '{"version":1}']] }]);
+  node.replica.installSnapshot();
+  await node.pass(2 * SHOP.slotTimeout * 1000);
+  expect([await node.ask(1, 'up'), node.present, await node.holders()]).toEqual([503, [1], ['web-1']]);
 });
 
 test('a request from a web page or through an unknown proxy is refused', async () => {

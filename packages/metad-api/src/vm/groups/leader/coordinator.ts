@@ -50,7 +50,12 @@ export class Coordinator {
     this.#parts = parts;
     this.#nodes = new NodeContacts(parts.replica, parts.clock.now());
     this.#gateways = new GatewayFaults(parts);
-    this.#slots = new Slots({ ...parts, commit: (settings) => this.#store(settings) });
+    this.#slots = new Slots({
+      ...parts,
+      nodes: this.#nodes,
+      gateways: this.#gateways,
+      commit: (settings) => this.#store(settings),
+    });
     this.#started = parts.replica
       .propose(writeOf([{ type: 'setSettings', settings: [[FENCE_SETTING, this.#id]] }]))
       .then(({ type }) => {
@@ -80,7 +85,7 @@ export class Coordinator {
     const member = this.#parts.groups.memberAt(message.client);
     if (member?.leaseId !== message.leaseId || member.group.slots === null) return replyOf('failed');
     return await (message.kind === 'take'
-      ? this.#slots.take(member)
+      ? this.#slots.take(member, node)
       : this.#slots.release(member, message.token));
   }
 
@@ -110,7 +115,7 @@ export class Coordinator {
       if (member?.leaseId !== leaseId) continue;
       const presence = this.#presences.get(member.group.name);
       presence?.note(member.host, { isUp, at: now - ageMs, node, mayUseGateway: isMacClient(client) });
-      this.#slots.noteActive(member.host, now - ageMs);
+      this.#slots.noteActive(member.host, now - ageMs, node);
       hasDeparture ||= !isUp && presence?.branch.present.has(member.host) === true;
     }
     if (message.isComplete) this.#nodes.note(node, now);

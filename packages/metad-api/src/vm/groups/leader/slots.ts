@@ -1,12 +1,15 @@
 import { randomUUID } from 'node:crypto';
 import type { Setting } from '@metad/kv-store';
-import type { StateView } from '@metad/kv-store/internal';
+import { isMacClient, type StateView } from '@metad/kv-store/internal';
 import { clusterTimeOf, type Replica } from '../../../core/replica.ts';
 import type { ChangeFeed } from '../../../core/wait/change-feed.ts';
 import type { Clock } from '../../../core/wait/deadlines.ts';
+import type { Group } from '../declaration.ts';
 import { type GroupReply, replyOf } from '../group-call.ts';
 import { type Groups, type Member, readCandidate } from '../groups.ts';
 import { readSlot, readSlots, type Slot, slotSetting } from '../stored.ts';
+import type { GatewayFaults } from './gateway-faults.ts';
+import type { NodeContacts } from './node-contacts.ts';
 
 /** A request for a slot is held for this long, so that a handover needs no polling. */
 const HOLD_MS = 1000;
@@ -16,8 +19,15 @@ const PLACE_MS = 4000;
 const MAX_HELD = 32;
 const EXPIRY_INTERVAL_MS = 1000;
 
+interface Activity {
+  readonly at: number;
+  /** The node that has accepted the request. Null if this leader has had no request of the holder. */
+  readonly node: number | null;
+}
+
 interface Waiter {
   readonly member: Member;
+  readonly node: number;
   readonly askedAt: number;
   /** Null once the request has its reply. Only an open request gets a slot. */
   reply: ((reply: GroupReply) => void) | null;
@@ -34,6 +44,9 @@ interface SlotParts {
   readonly feed: ChangeFeed;
   readonly clock: Clock;
   readonly groups: Groups;
+  readonly nodes: NodeContacts;
+  readonly gateways: GatewayFaults;
+  readonly onGroupWarning?: ((group: string, warning: string) => void) | undefined;
   readonly commit: (settings: readonly Setting[]) => Promise<boolean>;
   readonly onError: (error: unknown) => void;
 }
@@ -54,7 +67,7 @@ export class Slots {
   readonly #queues = new Map<string, Map<string, Waiter>>();
   #releases: Release[] = [];
   /** When each holder last sent a request, or else when this leader first saw its slot. */
-  #activeAt = new Map<string, number>();
+  #activities = new Map<string, Activity>();
   #expiredAt = -Infinity;
   #isWriting = false;
 
@@ -62,17 +75,17 @@ export class Slots {
     this.#parts = parts;
   }
 
-  noteActive(host: string, at: number): void {
-    if (at > (this.#activeAt.get(host) ?? Infinity)) this.#activeAt.set(host, at);
+  noteActive(host: string, at: number, node: number): void {
+    if (at > (this.#activities.get(host)?.at ?? Infinity)) this.#activities.set(host, { at, node });
   }
 
-  take(member: Member): Promise<GroupReply> {
+  take(member: Member, node: number): Promise<GroupReply> {
     const { promise, resolve } = Promise.withResolvers<GroupReply>();
     const askedAt = this.#parts.clock.now();
     const queue = this.#queues.getOrInsertComputed(member.group.name, () => new Map());
     queue.get(member.host)?.reply?.(replyOf('slotsTaken'));
-    queue.set(member.host, { member, askedAt, reply: resolve });
-    this.noteActive(member.host, askedAt);
+    queue.set(member.host, { member, node, askedAt, reply: resolve });
+    this.noteActive(member.host, askedAt, node);
     this.run();
     return promise;
   }
@@ -134,16 +147,45 @@ export class Slots {
     // The time for which this process was paused does not count as silence.
     const pausedMs = Math.max(now - this.#expiredAt - 2 * EXPIRY_INTERVAL_MS, 0);
     this.#expiredAt = now;
-    const before = this.#activeAt;
-    this.#activeAt = new Map();
+    const before = this.#activities;
+    this.#activities = new Map();
     for (const { group: name, host, id } of readSlots(view)) {
       const candidate = readCandidate(view, host);
       const group = candidate?.id === id ? index.groupOf(candidate) : undefined;
-      const activeAt = Math.min((before.get(host) ?? now) + pausedMs, now);
-      if (group?.name === name && group.slots !== null && now - activeAt < group.slotTimeout * 1000)
-        this.#activeAt.set(host, activeAt);
-      else round.settings.set(...slotSetting(name, host, null));
+      const { at, node } = before.get(host) ?? { at: now, node: null };
+      const last = { at: Math.min(at + pausedMs, now), node };
+      if (
+        group?.name !== name ||
+        group.slots === null ||
+        !this.#staysActive(view, { host, group, last }, now)
+      )
+        round.settings.set(...slotSetting(name, host, null));
     }
+  }
+
+  /** Records the holder's activity for the next check, unless it has been silent for too long. */
+  #staysActive(
+    view: StateView,
+    { host, group, last }: { host: string; group: Group; last: Activity },
+    now: number,
+  ): boolean {
+    const { nodes, gateways, onGroupWarning } = this.#parts;
+    const [silentMs, timeoutMs] = [now - last.at, group.slotTimeout * 1000];
+    // Holders report three times in their timeout.
+    const isLate = silentMs > timeoutMs / 2;
+    const macs = isLate ? view.registry().host(host)?.addresses.filter(isMacClient) : undefined;
+    const gateway = gateways.of(host, macs ?? []);
+    // The period begins again after a fault that may have kept the holder from reporting.
+    const isExcused = isLate && (gateway.fault ?? nodes.of(last.node, now).lost) !== null;
+    if (isExcused || silentMs < timeoutMs + gateway.waitMs) {
+      this.#activities.set(host, isExcused ? { ...last, at: now } : last);
+      return true;
+    }
+    onGroupWarning?.(
+      group.name,
+      `${host} loses its reload slot, because it has been silent for ${group.slotTimeout} seconds`,
+    );
+    return false;
   }
 
   #planGrants(
@@ -159,12 +201,12 @@ export class Slots {
     );
     let held = 0;
     for (const [host, waiter] of queue) {
-      const { member, askedAt, reply } = waiter;
+      const { member, node, askedAt, reply } = waiter;
       if (reply !== null && (holders.has(host) || holders.size < slots)) {
         const since = holders.get(host)?.since ?? new Date(clusterTimeOf(replica)).toISOString();
         const slot = { group: name, host, id: member.id, token: randomUUID(), since };
         holders.set(host, slot);
-        this.#activeAt.set(host, now);
+        this.#activities.set(host, { at: now, node });
         round.settings.set(...slotSetting(name, host, slot));
         round.replies.push([reply, slot.token]);
         queue.delete(host);

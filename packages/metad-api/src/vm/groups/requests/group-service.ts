@@ -1,3 +1,4 @@
+import type { RestoreHold } from '../../../core/metadata/restore-hold.ts';
 import type { Freshness } from '../../../core/read/freshness.ts';
 import { type GroupCall, type GroupMessage, type GroupReply, replyOf } from '../group-call.ts';
 import { Coordinator, type CoordinatorParts } from '../leader/coordinator.ts';
@@ -15,6 +16,7 @@ export interface GroupOptions extends Pick<CoordinatorParts, 'onGroupWarning'> {
 
 interface ServiceParts extends GroupOptions, CoordinatorParts {
   readonly freshness: Freshness;
+  readonly restoreHold: RestoreHold;
 }
 
 /** Runs this node's part of the groups: its queue of reports, and on the leader the coordinator. Idle without a group. */
@@ -32,11 +34,10 @@ export class GroupService {
 
   /** Starts the rounds if a group exists. Call it about once a second. */
   poll(): void {
-    const { feed, freshness, groups, clock, onError } = this.#parts;
+    const { feed, clock, onError } = this.#parts;
     if (this.#stopTimer !== null || !feed.isLive || clock.now() < this.#restsUntil) return;
     try {
-      if (freshness.findProblem() === null && groups.index.byName.size > 0)
-        this.#stopTimer = clock.every(ROUND_MS, () => void this.#runRound().catch(onError));
+      if (this.#hasWork) this.#stopTimer = clock.every(ROUND_MS, () => void this.#runRound().catch(onError));
     } catch (error) {
       onError(error);
     }
@@ -76,6 +77,12 @@ export class GroupService {
     this.#resign();
   }
 
+  /** No time passes for the members while their reports are refused. */
+  get #hasWork(): boolean {
+    const { freshness, groups, restoreHold } = this.#parts;
+    return freshness.findProblem() === null && groups.index.byName.size > 0 && !restoreHold.refusesGuests;
+  }
+
   get #isLeader(): boolean {
     const { id, leader, hasLeader } = this.#parts.replica.status();
     return id === undefined ? hasLeader : leader === id;
@@ -95,9 +102,8 @@ export class GroupService {
   }
 
   async #runRound(): Promise<void> {
-    const { freshness, groups } = this.#parts;
-    if (freshness.findProblem() !== null || groups.index.byName.size === 0) this.stop();
-    else await Promise.all([this.#queue.flush(), this.#findCoordinator()?.runRound()]);
+    if (this.#hasWork) await Promise.all([this.#queue.flush(), this.#findCoordinator()?.runRound()]);
+    else this.stop();
   }
 
   #fail(error: unknown, onError: (error: unknown) => void): void {

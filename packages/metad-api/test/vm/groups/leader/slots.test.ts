@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { SEED } from '../../../../../../test/runner/effort.ts';
 import { Random } from '../../../../../raft-core/simulation/random.ts';
-import { GroupNode, SHOP } from '../../../support/group-node.ts';
+import { addressOf, GroupNode, SHOP } from '../../../support/group-node.ts';
 import { settle } from '../../../support/test-node.ts';
 
 test('a released slot goes to the first waiter at once, and slots create no version', async () => {
@@ -36,6 +36,19 @@ test('a member keeps its slot while it reports, even as down, and loses it after
   await node.pass(SHOP.slotTimeout * 1000 - 1000);
   expect(await node.holders()).toEqual(['web-1']);
   await node.pass(2500);
+  expect(await node.holders()).toEqual([]);
+});
+
+test('a holder keeps its slot while its node is lost, and loses it after the node has returned', async () => {
+  const node = await GroupNode.open();
+  node.addNode(2);
+  await node.pass(500);
+  await node.call(2, { kind: 'take', client: addressOf(1), leaseId: node.leaseOf(1) });
+  node.others.delete(2);
+  await node.pass(3 * SHOP.slotTimeout * 1000);
+  expect(await node.holders()).toEqual(['web-1']);
+  node.addNode(2);
+  await node.pass(SHOP.slotTimeout * 1000 + 1500);
   expect(await node.holders()).toEqual([]);
 });
 
