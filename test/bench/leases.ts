@@ -24,8 +24,9 @@ const LOADS: Record<string, (renewals: readonly Action[]) => Promise<void>> = {
 };
 const WARM_UP_ROUNDS = 2;
 const ROUNDS = 3;
-const WARM_UP_LOCKS = 500;
-const TAKEOVERS = 41;
+const WARM_UP_TAKEOVERS = 250;
+const WARM_UP_WAIT_MS = 5;
+const TAKEOVERS = 101;
 /** How long the next client has waited at the release. etcd needs up to 100 ms to start a watch. */
 const WAITS_MS = [20, 150];
 /** The three servers take turns, so each of 10,000 leases is renewed every 15 s at the steady rate. */
@@ -110,25 +111,27 @@ async function measureRenewals(subjects: readonly Subject[]): Promise<void> {
     );
 }
 
+async function timeTakeover({ lock }: Subject, waitMs: number): Promise<number> {
+  const release = await lock();
+  const waiting = lock();
+  await sleep(waitMs);
+  const releasedAt = performance.now();
+  const released = release();
+  const releaseNext = await waiting;
+  const ms = performance.now() - releasedAt;
+  await released;
+  await releaseNext();
+  return ms;
+}
+
 async function measureTakeovers(subjects: readonly Subject[]): Promise<void> {
-  for (const { lock } of subjects)
-    for (let round = 0; round < WARM_UP_LOCKS; round += 1) await (await lock())();
+  for (const subject of subjects)
+    for (let round = 0; round < WARM_UP_TAKEOVERS; round += 1) await timeTakeover(subject, WARM_UP_WAIT_MS);
   for (const waitMs of WAITS_MS)
     await compare(
       subjects,
       { title: `ms until a takeover, after a wait of ${waitMs} ms`, rounds: TAKEOVERS },
-      async ({ lock }) => {
-        const release = await lock();
-        const waiting = lock();
-        await sleep(waitMs);
-        const releasedAt = performance.now();
-        const released = release();
-        const releaseNext = await waiting;
-        const ms = performance.now() - releasedAt;
-        await released;
-        await releaseNext();
-        return ms;
-      },
+      (subject) => timeTakeover(subject, waitMs),
     );
 }
 
