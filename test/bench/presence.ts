@@ -1,5 +1,5 @@
-// Compares the presence of a group with leases in etcd, on three nodes each: node test/bench/presence.ts [GUESTS] [SERVERS]
-// Each guest renews every 5 s for a time to live of 15 s. The figure is the CPU time of all three nodes.
+// Compares the presence of a group with leases in etcd, on three nodes each: node test/bench/presence.ts [GUESTS] [SERVERS] [TTL]
+// Each guest renews three times in its time to live, which is 15 s by default. The figure is the CPU time of all three nodes.
 
 import { mkdtempSync, rmSync } from 'node:fs';
 import { connect as connectHttp2 } from 'node:http2';
@@ -16,8 +16,8 @@ const GUESTS = Number(process.argv[2] ?? 10_000);
 const SERVERS = (process.argv[3] ?? 'metad,etcd').split(',');
 /** Each guest has its own connection, as far as the usual limit of open files allows. */
 const CONNECTIONS = Math.min(GUESTS, 10_000);
-const TTL_SECONDS = 15;
-const INTERVAL_MS = 5000;
+const TTL_SECONDS = Number(process.argv[4] ?? 15);
+const INTERVAL_MS = (TTL_SECONDS * 1000) / 3;
 const WARM_UP_ROUNDS = 3;
 const ROUNDS = 3;
 const HOSTS_PER_BATCH = 500;
