@@ -152,7 +152,12 @@ test('export, then apply over any other state, gives the same state', async () =
     const { code, output } = await run(`apply ${folder} ${EVERYTHING} --yes --expose`);
     expect(code, output).toBe(0);
     expect(await state()).toEqual(before);
-    expect(await run(`apply ${folder} ${EVERYTHING}`)).toEqual({ code: 0, output: 'Nothing to change.\n' });
+    // `--expose` may have stored an exposure that the files do not have.
+    const unchanged = /^(metadctl: warning: the files omit the exposures .*\n)?Nothing to change\.\n$/;
+    expect(await run(`apply ${folder} ${EVERYTHING}`)).toEqual({
+      code: 0,
+      output: expect.stringMatching(unchanged),
+    });
   });
   await fc.assert(property, {
     numRuns: isLong ? 60 : 12,
