@@ -36,6 +36,8 @@ export class ModelGuests {
   /** No member, so its reads are in no request log. */
   readonly #probe: MetadApps;
   readonly #truths = new Map<number, Truth>();
+  /** The values of the data at each version. */
+  readonly #stored = new Map<number, ReadonlySet<string>>();
   /** By version, client and path. Undefined if the request was refused. */
   readonly #access = new Map<string, string | undefined>();
   /** Each version and client at which a registered host had the address. */
@@ -71,6 +73,8 @@ export class ModelGuests {
     }
     const version = this.#node.replica.version();
     this.#truths.set(version, truth);
+    const leaves = this.#node.replica.state.read((view) => view.leaves('data', '/'));
+    this.#stored.set(version, new Set(leaves.map(([, value]) => value)));
     // A long poll that goes on is the request of whoever has the address now.
     for (const held of this.#waits) this.got.push({ ...held, guest: guests.get(held.client) ?? '', version });
   }
@@ -116,6 +120,9 @@ export class ModelGuests {
     const [before, after] = [version - 1, version].map((one) => this.#access.get(`${one} ${client} ${at}`));
     // Without a session token there is no envelope, so a lock-out can't be ruled out.
     if (before === undefined || after === undefined) return true;
+    // A host that moves to this address may have had access at its earlier one.
+    const [was, is] = [version - 1, version].map((one) => this.#truthAt(one).get(client)?.guest);
+    if (was !== is && is?.startsWith('h-') && (after === 'none' || after === 'forbidden')) return true;
     // A guest whose rules allowed nothing here can lose only its host. The loss of such rules is no lock-out.
     if (before === 'forbidden')
       return (
@@ -204,10 +211,11 @@ export class ModelGuests {
     );
   }
 
-  /** Whether a value is still stored, but an answer from its version on does not show it, as after a later rule. */
+  /** Whether an answer does not show a value that was stored at that time, as after a later rule. */
   #isHidden(mark: string, got: Got, path: string, version: number): boolean {
     const stored = this.#node.replica.state.read((view) => view.value('data', mark.split(' ')[0] ?? ''));
-    return stored === mark && got.version >= version && isAtOrBelow(path, got.path);
+    const wasStored = stored === mark || this.#stored.get(got.version)?.has(mark) === true;
+    return wasStored && got.version >= version && isAtOrBelow(path, got.path);
   }
 
   /** The requests that a guest would repeat from this address. None for a guest that is gone: no rollout lists it. */

@@ -136,7 +136,7 @@ export class AccessChange {
       timeline.rows('profile').get(profileNameOf(owner) ?? ''),
     ]);
     const isNewAddress = isByHost && record?.addresses.includes(client) && !old?.addresses.includes(client);
-    const ownRows = [...(this.clients.get(client) ?? []), hostRow];
+    const ownRows = [...(this.clients.get(client) ?? []), timeline.rows('host').get(name ?? '')];
     return {
       before,
       after,

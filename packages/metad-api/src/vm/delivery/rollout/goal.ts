@@ -124,7 +124,11 @@ export class Goal {
   *isShownIn(others: readonly QueryScope[], { now }: ClientAccess, path: string): Steps<boolean> {
     if (this.branch !== null || isDocument(now, path)) return false;
     const scope = scopeOf(now, path);
-    return !(yield* this.#someLeaf(now, scope, (leaf) => !others.some((one) => one.shows(leaf))));
+    // The removal of a value in a layer can uncover a value that the others don't show.
+    const isUncovering = (leaf: string) =>
+      scope.merges(leaf) && this.scan.view.value('data', leaf) === undefined;
+    const isMissing = (leaf: string) => isUncovering(leaf) || !others.some((one) => one.shows(leaf));
+    return !(yield* this.#someLeaf(now, scope, isMissing));
   }
 
   /** Whether the `scopes` together include all affected data that a client may read. */
@@ -188,9 +192,15 @@ export class Goal {
     const changes: DataChanges = {
       isAhead: false,
       someLeaf(branches, _, isSeen) {
-        for (const branch of branches)
-          for (const leaf of own.within(branch))
+        for (const branch of branches) {
+          let previous: string | undefined;
+          for (const leaf of own.within(branch)) {
+            // The history does not say whether a value with children was hidden, so the old response is not known.
+            if (previous !== undefined && isAtOrBelow(leaf, previous)) return true;
             if (isSeen(leaf, rows.get(leaf)?.before === null)) return true;
+            previous = leaf;
+          }
+        }
         return false;
       },
     };

@@ -105,6 +105,13 @@ export class MachineCheck {
           ? yield* this.#hasReadAllAgain(client, proofs)
           : yield* this.#goal.isCoveredBy(this.#scopesOf(proofs), access);
       if (!hasAll) return false;
+      // A lost request may be for a change that a later version has hidden from the guest.
+      if (
+        access.after !== access.now &&
+        access.after.access !== null &&
+        !(yield* this.#hasReadAllAgain(client, proofs))
+      )
+        return false;
     }
     return true;
   }
@@ -195,7 +202,8 @@ export class MachineCheck {
     const proofs = candidates.filter((one) => this.#has(versionsOf(one), one, need));
     const whole = proofs.find((one) => this.#includes(one, client, read.path));
     const access = this.#accessOf(client);
-    if (whole !== undefined || proofs.length === 0 || access.before !== access.now) return whole;
+    const isConstant = access.before === access.after && access.after === access.now;
+    if (whole !== undefined || proofs.length === 0 || !isConstant) return whole;
     return (yield* this.#goal.isShownIn(this.#scopesOf(proofs), access, read.path)) ? proofs[0] : undefined;
   }
 

@@ -126,6 +126,30 @@ const EXAMPLES: Readonly<Record<string, readonly Step[]>> = {
     write({ type: 'merge', tree: 'mapping', leaves: [[`/${A}/g/m`, '/x']] }),
     { type: 'again' },
   ],
+  'a new mapping is undone after only one of two paths was read again': [
+    put('/a/b', '/x/b'),
+    host('web', A, '["/a","/x"]'),
+    read(A, '/'),
+    write({ type: 'merge', tree: 'mapping', leaves: [[`/${A}/k`, '["/"]']] }),
+    read(A, '/self/k/b'),
+    { type: 'undo', back: 0 },
+  ],
+  'a layer loses a branch with a hidden value': [
+    put('/a/b', '/a/b/1/0', '/x/b/2'),
+    host('web', A, '["/a","/x"]'),
+    read(A, '/self'),
+    write({ type: 'delete', tree: 'data', paths: ['/a/b'] }),
+  ],
+};
+
+const CLAIM_EXAMPLES: Readonly<Record<string, readonly Step[]>> = {
+  'a claim for one layer does not cover the value that its deletion uncovers': [
+    put('/a/b', '/x/b'),
+    host('web', A, '["/a","/x"]'),
+    write({ type: 'delete', tree: 'data', paths: ['/x/b'] }),
+    read(A, '/self'),
+    { type: 'claim', client: A, path: '/x', at: 1, fails: false, readsFirst: true },
+  ],
 };
 
 function stepsOf({ clients, queries, start, command }: World, byClaims = false): fc.Arbitrary<Step[]> {
@@ -229,7 +253,9 @@ async function play(
         await guests.claim(step.client, step.path, step.at, step.fails);
       } else await guests[step.type](step.client, step.path, step.at);
       const had = byClaims ? guests.applied : guests.got;
-      if (step.type !== 'write') {
+      // A path without data and readers has no rollout.
+      const hasData = node.replica.state.read((view) => view.effects().hasData('/'));
+      if (step.type !== 'write' && hasData) {
         const ofPath = await node.get<Rollout>(`/v1/delivery?version=${node.replica.version()}&${asked}`);
         if (ofPath.complete) expect(guests.lacksPresent(had), 'the root has passed').toEqual([]);
       }
@@ -280,6 +306,36 @@ function isStillInEffect({ replica }: ObservedNode, guests: ModelGuests, version
 test.for(Object.entries(EXAMPLES))('%s', async ([, steps]) => {
   const seen = { failed: 0, delivered: 0 };
   await play(LEASES, steps, seen);
+  expect(seen.failed).toBeGreaterThan(0);
+});
+
+test.for(Object.entries(CLAIM_EXAMPLES))('%s', async ([, steps]) => {
+  const seen = { failed: 0, delivered: 0 };
+  await play(LEASES, steps, seen, true);
+  expect(seen.failed).toBeGreaterThan(0);
+});
+
+test('a host that an undo brings back needs the changes that it has missed', async () => {
+  const seen = { failed: 0, delivered: 0 };
+  const steps = [
+    put('/profiles/p/b'),
+    write({ type: 'putProfile', name: 'p', files: [], merge: false }),
+    write({
+      type: 'putHost',
+      name: 'db',
+      creates: true,
+      takesOver: true,
+      addresses: [B],
+      profiles: ['p'],
+      mapping: [],
+    }),
+    read(B, '/'),
+    { type: 'undo', back: 0 },
+    put('/profiles/p/b'),
+    read(B, '/'),
+    { type: 'undo', back: 1 },
+  ] as const;
+  await play(PROFILES, steps, seen);
   expect(seen.failed).toBeGreaterThan(0);
 });
 
