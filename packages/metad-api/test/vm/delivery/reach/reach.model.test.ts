@@ -149,6 +149,9 @@ async function fleet(): Promise<ObservedNode> {
   return node;
 }
 
+/** A guest with this answer reads nothing, but a node still knows and admits it. */
+const LOCKED_OUT = 'locked out';
+
 /** The answer to each path; null for a refusal. */
 async function answersOf(node: ObservedNode, { client, usesToken, proxy, paths }: Guest, at: number) {
   const [own = '', name] = client.split('@');
@@ -169,7 +172,7 @@ async function answersOf(node: ObservedNode, { client, usesToken, proxy, paths }
     const { access, value = null } = response.ok ? await envelopeOf(response) : {};
     // These two paths are answered even if the guest may read nothing of its mapping.
     const isLockedOut = access === 'forbidden' && ['/', '/self'].includes(path);
-    answers.push(value === null || isLockedOut ? null : JSON.stringify(value));
+    answers.push(isLockedOut ? LOCKED_OUT : value === null ? null : JSON.stringify(value));
   }
   return answers;
 }
@@ -212,7 +215,9 @@ test('a preview counts exactly the guests that are then refused, and reaches all
         all.flatMap(({ client, paths }, i) =>
           paths.some((_, at) => test(before[i]?.[at] ?? null, after[i]?.[at] ?? null)) ? { client, i } : [],
         );
-      const refused = whoHas((old, next) => old !== null && next === null);
+      const refused = whoHas(
+        (old, next) => old !== null && old !== next && [null, LOCKED_OUT].includes(next),
+      );
       const count = new Set(refused.map(({ client, i }) => hosts[i] ?? client)).size;
       expect(reach, story).toMatchObject({ refusedExact: true, exact: true });
       // The refusal of an unknown instance names no client, so the log still has the instance's last served request.
