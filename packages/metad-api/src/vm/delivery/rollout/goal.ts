@@ -104,8 +104,8 @@ export class Goal {
     return until === undefined ? null : { from: Math.max(from, access.last), until };
   }
 
-  /** Whether a client can request anything that is affected. A shadowed value does not count. */
-  *concerns(access: ClientAccess): Steps<boolean> {
+  /** Whether a client can request anything that is affected. A value that a later layer shadows usually does not count. */
+  *concerns(access: ClientAccess, { evenIfShadowed = false } = {}): Steps<boolean> {
     const { before, after, now, withoutHost } = access;
     if (this.timeline.hasUnknownChanges) return true;
     if (this.branch !== null) return Boolean(now.access?.searchPaths(this.branch).length);
@@ -113,7 +113,8 @@ export class Goal {
     if ((yield* this.needOf(access, SELF)) !== null) return true;
     const self = scopeOf(now, SELF);
     return (
-      now.access !== null && (yield* this.#leaves.own.some(now.access, ROOT, (leaf) => !self.merges(leaf)))
+      now.access !== null &&
+      (yield* this.#leaves.own.some(now.access, ROOT, (leaf) => evenIfShadowed || !self.merges(leaf)))
     );
   }
 

@@ -95,7 +95,8 @@ export class MachineCheck {
     const { timeline } = this.#goal;
     for (const client of clientsOf(this.#machine)) {
       const access = this.#accessOf(client);
-      if (!(yield* this.#goal.concerns(access))) continue;
+      // A lost request may be for the path of a shadowed value itself.
+      if (!(yield* this.#goal.concerns(access, { evenIfShadowed: true }))) continue;
       const need = (yield* this.#goal.needOf(access, ROOT)) ?? { from: timeline.version, until: Infinity };
       const proofs = this.#reads.filter((one) =>
         this.#has(this.#byClaims ? this.#appliedBy(one) : one, one, need),
