@@ -141,9 +141,10 @@ const CHECKS: Readonly<Record<string, readonly Check[]>> = {
   'an empty JSON key in the data: is rejected with 400': [
     async () => expect((await manage('PUT', '/v1/data/a', '{"":"x","b":"y"}')).status).toBe(400),
   ],
-  'DELETE or POST of data or mappings with a final /: is rejected with 400; remove the slash': [
+  'DELETE, POST or a list for a path with a final /: is rejected with 400; remove the slash': [
     ['paths-collections-with-slash'],
     async () => expect((await manage('POST', '/v1/data/nodes/', '{}')).status).toBe(400),
+    async () => expect((await manage('PUT', '/v1/data/nodes/', '[]')).status).toBe(400),
   ],
   'a target or an allowing rule with a final /: is rejected with 400; remove the slash': [
     ['mapping-does-not-need-its-target', 'rules-paths-are-cleaned', 'wait-self-target-spelling'],
