@@ -7,7 +7,7 @@ import { GuestConsistency } from './metadata/guest-consistency.ts';
 import { RestoreHold, type RestoreHoldOptions } from './metadata/restore-hold.ts';
 import { StaleGuard, type StaleGuardOptions } from './metadata/stale-guard.ts';
 import { PatchReader } from './patch/patch-reader.ts';
-import { CachedReader } from './read/cached-reader.ts';
+import { type BootReaderFactory, CachedReader } from './read/cached-reader.ts';
 import { Freshness, type MaxLagOf } from './read/freshness.ts';
 import { ReadScheduler } from './read/read-scheduler.ts';
 import { SharedBarriers } from './read/shared-barriers.ts';
@@ -62,6 +62,7 @@ interface CoreOptions extends StaleGuardOptions {
   readonly maxLagOf?: MaxLagOf;
   readonly isKnownMachine?: (caller: Caller) => boolean;
   readonly isBootRequest?: (request: ApiRequest, path: string) => boolean;
+  readonly createBootReader?: BootReaderFactory;
 }
 
 export function createStateParts(
@@ -109,7 +110,7 @@ export function createCoreParts(state: StateParts, options: CoreOptions = {}): C
     scheduler,
     waits: waitBudget(settings),
     consistency: new GuestConsistency({ ...options, feed, freshness, barriers, catchUp, clients }),
-    reader: new CachedReader({ feed, clock, clients, scheduler, settings }),
+    reader: new CachedReader({ ...options, feed, clock, clients, scheduler, settings }),
     transfers: new Transfers({
       maxReceivedBytes: settings.maxBodiesBytes,
       maxParsedBytes: settings.maxParsedBytes,

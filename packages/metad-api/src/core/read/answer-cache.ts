@@ -1,11 +1,9 @@
 import type { Version } from '@metad/kv-store';
 import { STATUS_OF } from '../http/problem.ts';
 import { keyOf, SecondChanceCache, takeIsIdle } from '../second-chance-cache.ts';
-import type { Entitlement } from '../view/entitlements.ts';
-import { type GuestAccess, guestAccessOf } from '../view/guest-access.ts';
+import type { GuestAccess } from '../view/guest-access.ts';
 import { METADATA_LIMITS } from '../view/leaf-reader.ts';
 import { nameBelow } from '../view/readable-leaves.ts';
-import { sharedSourceAt } from '../view/scope.ts';
 import type { ChangeFeed } from '../wait/change-feed.ts';
 import { type ChangeStamps, type Slots, slotOf, slotsOfPaths } from '../wait/change-stamps.ts';
 import { isEmbedded, type RequestedResource } from './answer-keys.ts';
@@ -222,18 +220,17 @@ export class AnswerCache {
     return { status, contentType, body, length, size, isValue, listing, fragment };
   }
 
-  /** Stores the list of fragments that make up a client's response. The client had `entitlement` at `version`. */
+  /** Stores the list of fragments that make up a client's response. See `sharedSourceOf` for `source`. */
   setAnswer(
     resource: RequestedResource,
     fragments: CachedAnswer['fragments'],
-    { client, entitlement, version }: { client: string; entitlement: Entitlement; version: Version },
+    origin: { client: string; source: string | null; access: GuestAccess; version: Version },
   ): void {
+    const { client, source, access, version } = origin;
     const clientSlot = slotOf('client', client);
-    const source = sharedSourceAt(client, entitlement, resource.path);
     const slots = source === null ? clientSlot : [clientSlot, slotOf('network', source)];
     const bytes =
       OVERHEAD_BYTES + client.length + 2 * resource.path.length + bytesOf(fragments) + bytesOf(slots);
-    const access = guestAccessOf(entitlement, resource.path);
     const cached = new CachedAnswer(client, resource, { readAt: version, slots, fragments, access });
     this.#entries.set(cachedAnswerKey(client, resource), cached, bytes);
     this.#noteInResponse(resource, cached, version);

@@ -2,9 +2,7 @@ import type { Form } from '../http/negotiate.ts';
 import type { Position } from '../render/fields.ts';
 import { formKeyOf } from '../render/render.ts';
 import type { Access } from '../view/access.ts';
-import type { BootViews } from '../view/boot-views.ts';
 import type { Client } from '../view/client.ts';
-import { bootAt } from '../view/cloud-init.ts';
 import type { Entitlement } from '../view/entitlements.ts';
 import type { GuestAccess } from '../view/guest-access.ts';
 import type { MappedKey } from '../view/mapping.ts';
@@ -49,24 +47,14 @@ export function isEmbedded({ isEvent, response }: RequestedResource): boolean {
  * Returns the cache key of the fragment (the rendered text) that holds a whole response. Two reads with equal keys have
  * the same response at the same version, and depend on the same paths. Where it can, the key describes only the data
  * paths and the rules below them. So thousands of clients that map one branch at `/self/cluster` share its response,
- * whatever their other rules are. Likewise, all hosts of a profile share the response with its `user-data`.
+ * whatever their other rules are.
  */
-export function answerKey(
-  entitlement: Entitlement,
-  resource: RequestedResource,
-  bootViews: BootViews | null,
-): string {
-  const { path, form } = resource;
+export function answerKey(entitlement: Entitlement, { path, form }: RequestedResource): string {
   const source = onlySourceOf(entitlement, path);
   const { access } = entitlement;
   if (source && access)
     return JSON.stringify(describe(source.targets, access, [formKeyOf(form), source.below]));
-  const boot = bootAt(entitlement, path);
-  if (boot === null) return JSON.stringify([entitlement.id, formKeyOf(form), path]);
-  const files = bootViews?.decidingFilesOf(path) ?? null;
-  // A file's owner, name and version identify its content.
-  const origin = files === null ? entitlement.id : boot.files.filter(({ name }) => files.includes(name));
-  return JSON.stringify([origin, formKeyOf(form), path, isEmbedded(resource)]);
+  return JSON.stringify([entitlement.id, formKeyOf(form), path]);
 }
 
 /** Returns the cache key of a field that shows these mapping keys. As with `answerKey`, equal keys mean equal content. */

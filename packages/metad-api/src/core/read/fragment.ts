@@ -1,5 +1,5 @@
 import type { Version } from '@metad/kv-store';
-import type { Answer, Body } from '../http/answer.ts';
+import { type Answer, type Body, shareable } from '../http/answer.ts';
 import type { Listing } from '../render/listing.ts';
 import type { Cached } from '../second-chance-cache.ts';
 import type { Slots } from '../wait/change-stamps.ts';
@@ -23,6 +23,11 @@ export interface NewPart extends Part {
   readonly sources?: readonly CachedPart[];
   /** The number of bytes that the body shares with the buffers of those parts. */
   readonly borrowed?: number;
+}
+
+export function partOf(whole: Answer): NewPart {
+  const { status, contentType, length } = whole;
+  return { status, contentType, body: shareable(whole), length, size: 0, isValue: false };
 }
 
 /** A part, and the fragment that contained it when it was found or stored. */

@@ -36,8 +36,6 @@ export interface Patience {
   readonly queue: QueueName;
   /** Called when the read turns out to need more than one turn of the event loop. */
   readonly onLong?: () => void;
-  /** Tried before the read itself. Returns the response if it needs no steps. */
-  readonly readSmall?: (view: StateView, version: Version) => Answer | null;
 }
 
 export interface ReadRequest extends Pick<Patience, 'deadline' | 'isWait'> {

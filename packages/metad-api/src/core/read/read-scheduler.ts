@@ -1,3 +1,4 @@
+import { randomUUID } from 'node:crypto';
 import type { Version } from '@metad/kv-store';
 import type { StateView } from '@metad/kv-store/internal';
 import { type Answer, taggedAnswer } from '../http/answer.ts';
@@ -42,8 +43,11 @@ export interface ScheduledRead {
   keep?(answer: Answer): Answer;
 }
 
-/** Creates the `ScheduledRead` for a view of the state. It is called again if the read restarts as a large response. */
-type Ask = (view: StateView, version: Version) => ScheduledRead;
+/**
+ * Returns the response if it needs no steps, and otherwise the read that builds it. It is called again if the read
+ * restarts as a large response.
+ */
+export type Ask = (view: StateView, version: Version) => Answer | ScheduledRead;
 
 const UNLIMITED: Patience = { deadline: Number.POSITIVE_INFINITY, isWait: false, queue: 'requests' };
 
@@ -84,7 +88,7 @@ export class ReadScheduler {
     const refusal = (problem: Problem): Answer =>
       patience ? errorAnswer(problem, null) : problemAnswer(problem, form, this.#feed.version);
     const read = (): Answer | Promise<Answer> => {
-      const first = this.#attempt(ask, this.#longReads.hasBacklog ? 1 : MAX_STEPS_AT_ONCE, patience);
+      const first = this.#attempt(ask, this.#longReads.hasBacklog ? 1 : MAX_STEPS_AT_ONCE);
       if (!(first instanceof Attempt)) return first;
       patience?.onLong?.();
       return this.#longReads
@@ -108,15 +112,13 @@ export class ReadScheduler {
     return !this.#longReads.hasBacklog && !(this.#attempt(ask, maxSteps) instanceof Attempt);
   }
 
-  #attempt(ask: Ask, maxSteps: number, patience?: Patience): Answer | Attempt {
-    return this.#feed.read(
-      (view, version) =>
-        patience?.readSmall?.(view, version) ?? this.#answerAtOnce(ask(view, version), maxSteps),
-    );
+  /** Returns a small response, or the attempt that was abandoned. */
+  #attempt(ask: Ask, maxSteps: number): Answer | Attempt {
+    return this.#feed.read((view, version) => this.#answerAtOnce(ask(view, version), maxSteps));
   }
 
-  /** Returns a small response, or the attempt that was abandoned. */
-  #answerAtOnce(question: ScheduledRead, maxSteps: number): Answer | Attempt {
+  #answerAtOnce(question: Answer | ScheduledRead, maxSteps: number): Answer | Attempt {
+    if ('status' in question) return question;
     if (question.known !== undefined) return question.known;
     const attempt = new Attempt(this.#longReads, question.key);
     const result = this.#longReads.isLong(question.key)
@@ -161,11 +163,12 @@ class Attempt implements SharedParts {
 function jobOf(ask: Ask): ReadRequest['jobAt'] {
   return (view, version, shared) => {
     const question = ask(view, version);
-    return { key: question.key, steps: longAnswer(question, shared) };
+    return { key: 'key' in question ? question.key : randomUUID(), steps: longAnswer(question, shared) };
   };
 }
 
-function* longAnswer(question: ScheduledRead, shared: SharedParts): Steps<Answer> {
+function* longAnswer(question: Answer | ScheduledRead, shared: SharedParts): Steps<Answer> {
+  if ('status' in question) return question;
   if (question.known !== undefined) return question.known;
   const result = yield* question.read(shared);
   if (result.type === 'made' || result.type === 'problem')

@@ -4,7 +4,6 @@ import { Position } from '../render/fields.ts';
 import { problemAnswer, renderResult, textOf } from '../render/render.ts';
 import { finishWithin } from '../steps.ts';
 import type { Access } from '../view/access.ts';
-import { bootAt } from '../view/cloud-init.ts';
 import { LeafReader, METADATA_LIMITS } from '../view/leaf-reader.ts';
 import { keysByName, type MappedKey, resolvePath } from '../view/mapping.ts';
 import { readGroup } from '../view/metadata-read.ts';
@@ -12,7 +11,7 @@ import { onlySourceOf } from '../view/scope.ts';
 import { fieldKey, type MetadataQuery } from './answer-keys.ts';
 import { fieldPart, inFieldOrder, SMALL_BRANCH } from './branch-renderer.ts';
 import type { Part } from './fragment.ts';
-import { answerFromBootFile, MISSING, type ReadContext, readSmallBranch } from './uncached-read.ts';
+import { MISSING, type ReadContext, readSmallBranch } from './uncached-read.ts';
 
 const MAX_KEYS = 16;
 const SLOTS = 2 ** 20;
@@ -47,16 +46,9 @@ export function readSmall(
   context: ReadContext,
   requested: RequestedTargets,
 ): Answer | null {
-  const { version, entitlement, bootViews } = context;
-  const { client, path, form } = question;
+  const { version, entitlement } = context;
+  const { path, form } = question;
   const { access, mapping } = entitlement;
-  const boot = bootAt(entitlement, path);
-  if (boot !== null) {
-    const isOfHost = bootViews?.decidingFilesOf(path) === null;
-    return isOfHost && requested.isFirst([client.name ?? ''], path)
-      ? answerFromBootFile(question, context, boot)
-      : null;
-  }
   if (access === null) return null;
   const mapped = resolvePath(mapping, path);
   if (mapped.type === 'group') return readKeys(question, mapped.keys, { context, access, requested });

@@ -1,28 +1,25 @@
-import { isUtf8 } from 'node:buffer';
 import type { Version } from '@metad/kv-store';
 import { ROOT, type StateView } from '@metad/kv-store/internal';
-import { type Answer, answerOf, shareable } from '../http/answer.ts';
-import { CACHE_HEADERS, NO_STORE, tagHeaders } from '../http/headers.ts';
-import { CONTENT_TYPE, type Form } from '../http/negotiate.ts';
+import type { Answer } from '../http/answer.ts';
+import { CACHE_HEADERS } from '../http/headers.ts';
+import type { Form } from '../http/negotiate.ts';
 import { NOT_FOUND, type Problem, refuse, tooLarge } from '../http/problem.ts';
-import { fileDocument } from '../render/document.ts';
 import { Position } from '../render/fields.ts';
 import type { ReadResult } from '../render/read-result.ts';
-import { problemAnswer, renderDocument } from '../render/render.ts';
 import { finishWithin, type Steps } from '../steps.ts';
-import type { Boot, BootFileReader, BootViews } from '../view/boot-views.ts';
+import type { BootViews } from '../view/boot-views.ts';
 import { type Branch, isDivisible } from '../view/branch-plan.ts';
-import { bootAt } from '../view/cloud-init.ts';
 import type { Entitlement } from '../view/entitlements.ts';
+import { guestAccessOf } from '../view/guest-access.ts';
 import { describeLimits, LeafReader, METADATA_LIMITS } from '../view/leaf-reader.ts';
 import { keysByName, type MappedKey, resolvePath, SELF } from '../view/mapping.ts';
 import { readMetadata } from '../view/metadata-read.ts';
-import { onlySourceOf, scopeOf } from '../view/scope.ts';
+import { onlySourceOf, scopeOf, sharedSourceAt } from '../view/scope.ts';
 import type { AnswerAssembler } from './answer-assembler.ts';
 import type { AnswerCache, CachedAnswer } from './answer-cache.ts';
-import { answerKey, isEmbedded, type MetadataQuery } from './answer-keys.ts';
+import { answerKey, type MetadataQuery } from './answer-keys.ts';
 import { BranchRenderer, inFieldOrder, SMALL_BRANCH } from './branch-renderer.ts';
-import type { CachedPart, NewPart } from './fragment.ts';
+import { type CachedPart, type NewPart, partOf } from './fragment.ts';
 import type { SharedParts } from './long-read.ts';
 import type { ScheduledRead, TreeReadOutcome } from './read-scheduler.ts';
 
@@ -44,7 +41,6 @@ export interface ReadContext {
   readonly cache: AnswerCache;
   readonly assembler: AnswerAssembler;
   readonly bootViews: BootViews | null;
-  readonly readBootFile: BootFileReader | undefined;
 }
 
 /**
@@ -62,12 +58,12 @@ export class UncachedRead implements ScheduledRead {
   #assembled: Answer | null = null;
 
   constructor(question: MetadataQuery, context: ReadContext) {
-    const { version, entitlement, cache, assembler, bootViews } = context;
+    const { version, entitlement, cache, assembler } = context;
     this.#question = question;
     this.#context = context;
     this.form = question.form;
     this.version = version;
-    this.key = answerKey(entitlement, question, bootViews);
+    this.key = answerKey(entitlement, question);
     const fragment = cache.fragment(this.key, version);
     if (fragment !== undefined) this.#cacheAnswer(fragment);
     this.known = fragment && assembler.whole(fragment, this.form, version);
@@ -96,9 +92,7 @@ export class UncachedRead implements ScheduledRead {
   }
 
   keep(made: Answer): Answer {
-    if (made === this.#assembled) return made;
-    const { status, contentType, length } = made;
-    return this.#store({ status, contentType, body: shareable(made), length, size: 0, isValue: false });
+    return made === this.#assembled ? made : this.#store(partOf(made));
   }
 
   /**
@@ -127,8 +121,11 @@ export class UncachedRead implements ScheduledRead {
 
   #cacheAnswer(fragments: CachedAnswer['fragments']): void {
     const { entitlement, version, cache } = this.#context;
-    const client = this.#question.client.name;
-    if (client !== null) cache.setAnswer(this.#question, fragments, { client, entitlement, version });
+    const { client, path } = this.#question;
+    if (client.name === null) return;
+    const source = sharedSourceAt(client.name, entitlement, path);
+    const access = guestAccessOf(entitlement, path);
+    cache.setAnswer(this.#question, fragments, { client: client.name, source, access, version });
   }
 }
 
@@ -154,35 +151,11 @@ function outcomeOf(found: ReadResult): TreeReadOutcome {
 }
 
 function* readWhole(
-  question: MetadataQuery,
-  context: ReadContext,
+  { path }: MetadataQuery,
+  { view, entitlement, bootViews }: ReadContext,
   { limits }: SharedParts,
 ): Steps<TreeReadOutcome> {
-  const { view, entitlement, bootViews } = context;
-  const { path } = question;
-  const boot = bootAt(entitlement, path);
-  if (boot !== null) return { type: 'made', answer: answerFromBootFile(question, context, boot) };
   const reader = new LeafReader(view, limits);
   const found = yield* readMetadata(reader, entitlement, path, bootViews);
   return reader.isOverLimit ? refuse(TOO_LARGE) : outcomeOf(found);
-}
-
-/**
- * A boot file is sent as it is, whatever format the client accepts. `ipv4` replaces the host's address. It changes
- * without a new version, so the response then has no ETag.
- */
-export function answerFromBootFile(
-  question: MetadataQuery,
-  { view, version, readBootFile }: ReadContext,
-  boot: Boot,
-  ipv4?: string,
-): Answer {
-  const { form, path } = question;
-  const bytes = readBootFile?.(view, boot, path, ipv4) ?? null;
-  if (bytes === null) return problemAnswer(MISSING, form, version);
-  const parts = { form, version, headers: ipv4 === undefined ? tagHeaders(version, form.format) : NO_STORE };
-  if (isEmbedded(question)) return answerOf({ ...parts, body: renderDocument(fileDocument(bytes), form) });
-  const isText = isUtf8(bytes);
-  const contentType = isText ? CONTENT_TYPE.text : 'application/octet-stream';
-  return { ...answerOf({ ...parts, body: isText ? bytes.toString() : [bytes] }), contentType };
 }

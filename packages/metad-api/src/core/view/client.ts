@@ -5,6 +5,8 @@ import type { Cached } from '../second-chance-cache.ts';
 import {
   type Entitlement,
   type EntitlementReader,
+  type GrantSources,
+  type HostGrant,
   NO_ENTITLEMENT,
   type OwnGrant,
   readOwnGrant,
@@ -26,6 +28,7 @@ export type Standing = 'own' | 'range' | 'none';
 /** What a record needs from `Clients`. */
 interface Clients {
   readonly feed: Feed;
+  readonly sources: GrantSources | null;
   readonly reader: EntitlementReader;
   readonly epoch: number;
   readonly hasSpace: boolean;
@@ -34,6 +37,7 @@ interface Clients {
   weigh(client: Client, grant: OwnGrant, earlier: number): void;
 }
 
+const NO_GRANT: OwnGrant = { rules: null, mapping: null };
 const MAX_EARLIER = 8;
 const NO_PERIODS: readonly Period[] = [];
 
@@ -62,6 +66,7 @@ export class Client implements Cached {
   #source: string | null = null;
   #owner: Owner | null | undefined;
   #standing: Standing | undefined;
+  #hostGrant: HostGrant | undefined;
   #entitlement: Entitlement | null = null;
   /** The grant of `#entitlement`, if that is meant only for a first read: see `entitlementForSelf`. */
   #draftOf: OwnGrant | null = null;
@@ -120,6 +125,20 @@ export class Client implements Cached {
   entitlementForSelf(view: StateView): Entitlement {
     const known = this.knownEntitlement(view.version(), true);
     return known ?? this.#load(view, this.#standing === undefined || !this.#clients.hasSpace);
+  }
+
+  /** The part of the entitlement that a read of a boot file needs. */
+  hostGrantIn(view: StateView): HostGrant {
+    const version = view.version();
+    this.#moveTo(version);
+    const known = this.knownEntitlement(version) ?? this.#hostGrant;
+    if (known !== undefined) return known;
+    const grant = this.#clients.sources?.ofHost(view, this.name ?? '') ?? NO_ENTITLEMENT;
+    this.#hostGrant = grant;
+    this.#from = this.#until = version;
+    this.#source ??= grant.derived?.branch ?? null;
+    if (grant.boot !== undefined) this.#clients.weigh(this, NO_GRANT, this.#earlier.length);
+    return grant;
   }
 
   /** The last outdated entitlement that was read up to `version`. The client may have changed after its period. */
@@ -182,7 +201,7 @@ export class Client implements Cached {
     }
     this.#epoch = this.#clients.epoch;
     this.#from = this.#until = version;
-    this.#owner = this.#standing = undefined;
+    this.#owner = this.#standing = this.#hostGrant = undefined;
     this.#entitlement = this.#draftOf = this.#source = null;
   }
 

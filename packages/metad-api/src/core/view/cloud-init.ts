@@ -9,12 +9,7 @@ import { resolvePath, SELF } from './mapping.ts';
 /**
  * A client with a seed at this path gets the documents of cloud-init. Other clients read ordinary data at source paths.
  */
-const SEED = `${SELF}/cloud-init`;
-
-/**
- * A branch without this path is not a seed: without instance ids, cloud-init could not tell one instance from another.
- */
-export const INSTANCE_ID = `${SEED}/meta-data/instance-id`;
+export const SEED = `${SELF}/cloud-init`;
 
 /** NixOS requests EC2's version `1.0`. Other paths below `/1.0` are ordinary data. */
 const SOURCES = /^\/(?:latest|\d{4}-\d\d-\d\d|openstack|nocloud|1\.0\/(?:meta|user)-data)(?:\/|$)/;

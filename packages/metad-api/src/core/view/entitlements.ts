@@ -24,11 +24,14 @@ export interface Entitlement {
   readonly derived?: DerivedKey;
 }
 
+/** What a client's host adds to its entitlement. */
+export type HostGrant = Pick<Entitlement, 'boot' | 'derived'>;
+
 /** Adds to what a client's own mapping and rules show. Implemented by `vm/grants`. */
 export interface GrantSources {
   readonly bootViews: BootViews;
-  /** Returns what the client's host adds. Null if the client has no host. */
-  ofHost(view: StateView, client: string): Pick<Entitlement, 'boot' | 'derived'> | null;
+  /** Returns null if the client has no host. */
+  ofHost(view: StateView, client: string): HostGrant | null;
   /** Like `ofHost`, but faster. */
   derivedKeyOf(view: StateView, client: string): DerivedKey | undefined;
   /** Whether any client may have a derived key. */

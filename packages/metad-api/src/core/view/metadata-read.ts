@@ -5,7 +5,7 @@ import { compareUtf8, firstIndexWhere } from '../sort.ts';
 import { finishWithin, MAX_STEPS_AT_ONCE, type Steps } from '../steps.ts';
 import type { Access } from './access.ts';
 import type { BootViews } from './boot-views.ts';
-import { INSTANCE_ID, seedPath } from './cloud-init.ts';
+import { seedPath } from './cloud-init.ts';
 import type { Entitlement } from './entitlements.ts';
 import { Layers } from './layers.ts';
 import type { LeafReader } from './leaf-reader.ts';
@@ -27,26 +27,9 @@ export function readMetadata(
   bootViews: BootViews | null,
 ): Steps<ReadResult> {
   if (path === ROOT) return readRoot(reader, entitlement);
-  const seed = seedPath(entitlement, path);
-  if (seed !== path && bootViews !== null)
-    return readSourceFile(reader, entitlement, { seed, path }, bootViews);
+  if (bootViews !== null && seedPath(entitlement, path) !== path)
+    return bootViews.readFromSeed(path, (own) => readPath(reader, entitlement, own));
   return readPath(reader, entitlement, path);
-}
-
-/**
- * Reads a path that cloud-init requests, such as `/latest/meta-data/`. The response is generated from the branch at
- * `seed` if that branch has an instance id. Otherwise the path shows ordinary data.
- */
-function* readSourceFile(
-  reader: LeafReader,
-  entitlement: Entitlement,
-  { seed, path }: { readonly seed: string; readonly path: string },
-  bootViews: BootViews,
-): Steps<ReadResult> {
-  // Read the instance id alone first, because a branch that is not a seed may be too large to read.
-  const id = yield* readPath(reader, entitlement, INSTANCE_ID);
-  if (id.type === 'missing') return yield* readPath(reader, entitlement, path);
-  return bootViews.findSourceFile(yield* readPath(reader, entitlement, seed), path);
 }
 
 /** Like `readMetadata`, within this turn of the event loop. Returns null when the result is too large for that. */

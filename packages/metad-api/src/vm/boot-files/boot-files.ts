@@ -9,25 +9,18 @@ import {
 } from '@metad/kv-store/internal/vm';
 import { addressOf } from '../../core/http/client-name.ts';
 import { MISSING, type ReadResult } from '../../core/render/read-result.ts';
+import type { Steps } from '../../core/steps.ts';
 import type { Boot, BootViews } from '../../core/view/boot-views.ts';
+import { SEED } from '../../core/view/cloud-init.ts';
 import { guestNameOf } from '../records/enrollment.ts';
 import { documentOf } from '../records/tree-document.ts';
 import { readMetaData, VALUE_WEIGHT, weigh } from './files/meta-data.ts';
 import { EMPTY_MAP, isYamlMap, type Value, type YamlMap } from './files/value.ts';
 import { joinFiles } from './user-data/join.ts';
-import { mayShowIpv4 } from './views/ec2.ts';
-import { decidingFilesOf, findInSeed } from './views/find.ts';
+import { findInSeed } from './views/find.ts';
 import type { HostFacts, Seed } from './views/seed.ts';
 
-export const BOOT_VIEWS: BootViews = {
-  findSourceFile,
-  decidingFilesOf,
-  mayShowIpv4,
-  createFileReader() {
-    const recent = new RecentSeeds();
-    return (view, boot, path, ipv4) => readBootFile(view.registry(), boot, path, recent, ipv4);
-  },
-};
+export const BOOT_VIEWS: BootViews = { readFromSeed };
 
 /**
  * Reads the `Boot` of a host; null if neither the host nor its profiles have boot files. `client` is one of its addresses,
@@ -109,7 +102,7 @@ const MAX_RECENT = 128;
 const [MAX_RECENT_BYTES, MAX_RECENT_WEIGHT] = [4096, 100 * VALUE_WEIGHT];
 
 /** Caches the parsed `meta-data` and the EC2 view of the hosts that are booting. cloud-init requests a dozen paths in a row. */
-class RecentSeeds {
+export class RecentSeeds {
   readonly #byBoot = new Map<Boot, ParsedSeed>();
 
   of(boot: Boot, read: () => readonly Buffer[]): ParsedSeed {
@@ -131,24 +124,23 @@ class RecentSeeds {
  * Returns the file or the list of files that a host with boot files finds at a path of cloud-init, such as
  * `/latest/meta-data/`; null for none. `ipv4` replaces the host's IPv4 address.
  */
-export function readBootFile(
+export function findBootFile(
   registry: Pick<RegistryView, 'file'>,
   boot: Boot,
   path: string,
   recent = new RecentSeeds(),
   ipv4 = boot.ipv4,
-): Buffer | null {
+): string | Buffer | null {
   const file = fileReader(registry, boot.files);
   const { metaData, cache } = recent.of(boot, () =>
     boot.files.flatMap(({ owner, name }) => (name === 'meta-data' && registry.file(owner, name)) || []),
   );
   // Each `Boot` comes from `bootOf`.
   const host = boot as Boot & HostFacts;
-  const found = findInSeed(
+  return findInSeed(
     { metaData, file, ...(ipv4 === host.ipv4 ? { cache, host } : { host: { ...host, ipv4 } }) },
     path,
   );
-  return typeof found === 'string' ? Buffer.from(found) : found;
 }
 
 function parseMetaData(metaData: Buffer): YamlMap {
@@ -159,8 +151,15 @@ function parseMetaData(metaData: Buffer): YamlMap {
   return read.value.fields;
 }
 
-/** Returns the file at a source path, generated from `seed`: the data that the client sees at `/self/cloud-init`. */
-function findSourceFile(seed: ReadResult, path: string): ReadResult {
+/**
+ * Generates the file at a source path from the data that the client sees at `/self/cloud-init`. If that branch has no
+ * instance id, the path shows ordinary data, because cloud-init could not tell one instance from another.
+ */
+function* readFromSeed(path: string, read: (path: string) => Steps<ReadResult>): Steps<ReadResult> {
+  // Read the instance id alone first, because a branch that is not a seed may be too large to read.
+  const id = yield* read(`${SEED}/meta-data/instance-id`);
+  if (id.type === 'missing') return yield* read(path);
+  const seed = yield* read(SEED);
   if (seed.type !== 'tree') return MISSING;
   // The data tree has only texts and branches.
   const branch = documentOf(seed) as ReadonlyMap<string, Value>;

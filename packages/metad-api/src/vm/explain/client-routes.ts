@@ -31,7 +31,7 @@ import { BY_TENANT } from '../../core/view/fence.ts';
 import { LeafReader, METADATA_LIMITS } from '../../core/view/leaf-reader.ts';
 import { FAVICON } from '../../core/view/mapping.ts';
 import { readMetadata } from '../../core/view/metadata-read.ts';
-import { BOOT_VIEWS, profileFilesOf, readBootFile } from '../boot-files/boot-files.ts';
+import { BOOT_VIEWS, findBootFile, profileFilesOf } from '../boot-files/boot-files.ts';
 import { EXPOSED_PATHS } from '../exposures/exposure-routes.ts';
 import { entitlementIn } from '../exposures/tenant-fence.ts';
 import { HOST } from '../hosts/routes/host-documents.ts';
@@ -258,7 +258,8 @@ function* preview(
   if (path === FAVICON) return previewDocument({ type: 'missing' }, limit);
   const boot = bootAt(entitlement, path);
   if (boot !== null) {
-    const bytes = readBootFile(view.registry(), boot, path);
+    const file = findBootFile(view.registry(), boot, path);
+    const bytes = file === null ? null : Buffer.from(file);
     return record({ status: bytes ? 200 : 404, document: bytes && fileDocument(bytes), truncated: false });
   }
   const reader = new LeafReader(view, METADATA_LIMITS);

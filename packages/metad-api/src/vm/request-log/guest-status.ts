@@ -187,7 +187,10 @@ export class GuestStatusTracker {
   }
 
   #findDenial({ client }: Read, { path }: PathEntry, hasEnvelope: boolean): Denial {
-    const known = client.knownEntitlement(this.#feed.version, !isSourcePath(path));
+    const isSource = isSourcePath(path);
+    const known = client.knownEntitlement(this.#feed.version, !isSource);
+    // Most boots request a file that the host does not have. No rule denies it, so the rules need not be compiled.
+    if (known === null && isSource && this.#feed.read((view) => client.hostGrantIn(view)).boot) return null;
     return findDenial(known ?? client.entitlement(), path, hasEnvelope);
   }
 

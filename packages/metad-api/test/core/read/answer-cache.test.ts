@@ -320,9 +320,7 @@ test('two values whose keys have the same hash are both cached, and not confused
   const pair: string[] = [];
   for (let n = 0; pair.length === 0; n += 1) {
     const path = `/${Math.imul(n, 0x9e37_79b1).toString(36)}`;
-    const hash = fragmentHash(
-      answerKey(entitlement, { path, form: { format: 'json', pretty: false } }, null),
-    );
+    const hash = fragmentHash(answerKey(entitlement, { path, form: { format: 'json', pretty: false } }));
     const other = byHash.get(hash);
     if (other === undefined) byHash.set(hash, path);
     else pair.push(other, path);

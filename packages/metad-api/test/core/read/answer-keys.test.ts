@@ -64,7 +64,7 @@ test('reads with equal keys have equal answers, whichever client sends them', as
             for (const at of paths) {
               const found = readWhole(view, entitlement, at);
               const answer = found.type === 'missing' ? 'missing' : renderWhole(found, FORM);
-              const key = answerKey(entitlement, { path: at, form: FORM }, null);
+              const key = answerKey(entitlement, { path: at, form: FORM });
               const known = answers.get(key);
               if (known !== undefined) shared += 1;
               expect(known ?? answer).toBe(answer);
@@ -90,7 +90,7 @@ test('clients with different rules share the answer for a path that all of them 
       ],
       [['/ip/k', '/a']],
     );
-  expect(answerKey(open('/nodes/1'), question, null)).toBe(answerKey(open('/nodes/2'), question, null));
+  expect(answerKey(open('/nodes/1'), question)).toBe(answerKey(open('/nodes/2'), question));
   const closed = entitlementOf(
     [
       { path: '/a', mode: 1 },
@@ -98,5 +98,5 @@ test('clients with different rules share the answer for a path that all of them 
     ],
     [['/ip/k', '/a']],
   );
-  expect(answerKey(closed, question, null)).not.toBe(answerKey(open('/nodes/1'), question, null));
+  expect(answerKey(closed, question)).not.toBe(answerKey(open('/nodes/1'), question));
 });

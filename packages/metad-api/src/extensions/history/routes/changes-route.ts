@@ -9,7 +9,6 @@ import type { Requester } from '../../../core/http/api-request.ts';
 import { findPathProblem } from '../../../core/http/target.ts';
 import { documentAnswer, documentResponses, VERSION } from '../../../core/manage/base/common.ts';
 import type { TreeKinds } from '../../../core/manage/commands/tree-commands.ts';
-import { readWaitMs, waitParameters } from '../../../core/manage/read/wait-parameters.ts';
 import type { ScheduledRead } from '../../../core/read/read-scheduler.ts';
 import { record } from '../../../core/render/document.ts';
 import { formKeyOf } from '../../../core/render/render.ts';
@@ -24,6 +23,7 @@ import type { HistoryRecords } from '../history-records.ts';
 import { findHistoryLack, readScope } from '../history-scope.ts';
 import type { HistoryWaits } from '../history-waits.ts';
 import { entrySchema, type HistoryParts, MAX_LIMIT, PARTIAL, QUERY } from './history-routes.ts';
+import { readWaitMs, waitParameters } from './wait-parameters.ts';
 
 type Parts = HistoryParts & { readonly historyWaits: HistoryWaits };
 

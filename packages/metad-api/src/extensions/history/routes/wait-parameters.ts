@@ -1,6 +1,6 @@
-import { badOption, type Checked, ok, refuse } from '../../http/problem.ts';
-import { findIgnoredWait, isWait, readTimeoutMs } from '../../http/query-options.ts';
-import type { MetadSettings } from '../../settings.ts';
+import { badOption, type Checked, ok, refuse } from '../../../core/http/problem.ts';
+import { findIgnoredWait, isWait, readTimeoutMs } from '../../../core/http/query-options.ts';
+import type { MetadSettings } from '../../../core/settings.ts';
 
 /** The `parameters` of a route that can wait. If they were in the schema of its query, other routes would refuse them. */
 export function waitParameters(description: string) {
