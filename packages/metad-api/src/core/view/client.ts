@@ -127,7 +127,13 @@ export class Client implements Cached {
     return known ?? this.#load(view, this.#standing === undefined || !this.#clients.hasSpace);
   }
 
-  /** The part of the entitlement that a read of a boot file needs. */
+  /** The part of the entitlement that a read of a boot file needs, in the newest state. */
+  hostGrant(): HostGrant {
+    const { feed } = this.#clients;
+    if (this.#hostGrant !== undefined && this.#holdsAt(feed.version)) return this.#hostGrant;
+    return this.knownEntitlement(feed.version) ?? feed.read((view) => this.hostGrantIn(view));
+  }
+
   hostGrantIn(view: StateView): HostGrant {
     const version = view.version();
     this.#moveTo(version);

@@ -9,7 +9,7 @@ import { hasToken } from '../sessions/sessions.ts';
 import type { ClientRecord, Denial, PathEntry } from './client-record.ts';
 import { KnownGateways } from './known-gateways.ts';
 import { KnownProxies } from './known-proxies.ts';
-import { findDenial, isBootFile } from './reasons.ts';
+import { findDenial, isBootFile, isPathOfBootFiles } from './reasons.ts';
 import { type GuestStatus, NEVER, RECENT_MS, Refusal } from './refusal.ts';
 import type { RequestLog } from './request-log.ts';
 
@@ -187,10 +187,8 @@ export class GuestStatusTracker {
   }
 
   #findDenial({ client }: Read, { path }: PathEntry, hasEnvelope: boolean): Denial {
-    const isSource = isSourcePath(path);
-    const known = client.knownEntitlement(this.#feed.version, !isSource);
-    // Most boots request a file that the host does not have. No rule denies it, so the rules need not be compiled.
-    if (known === null && isSource && this.#feed.read((view) => client.hostGrantIn(view)).boot) return null;
+    if (isPathOfBootFiles(client, path)) return null;
+    const known = client.knownEntitlement(this.#feed.version, !isSourcePath(path));
     return findDenial(known ?? client.entitlement(), path, hasEnvelope);
   }
 

@@ -3,6 +3,7 @@ import type { Answer } from '../../core/http/answer.ts';
 import type { Sender } from '../../core/http/api-request.ts';
 import { STATUS_OF } from '../../core/http/problem.ts';
 import type { Caller } from '../../core/view/caller.ts';
+import type { Client } from '../../core/view/client.ts';
 import { bootAt, isSourcePath, seedPath } from '../../core/view/cloud-init.ts';
 import type { Entitlement } from '../../core/view/entitlements.ts';
 import { BY_TENANT } from '../../core/view/fence.ts';
@@ -23,6 +24,7 @@ export const HANDOVER =
 export const HELD_GUEST =
   'no host had this address at the time, and its network holds unregistered guests back';
 
+export const NOT_IN_BOOT_FILES = 'the boot files of the host have nothing at this path';
 const NO_BOOT_FILES = 'this host has no boot files';
 const RANGE_WITHOUT_BOOT =
   'no host has this address, and the address range that contains it cannot serve boot files';
@@ -38,6 +40,14 @@ export function isBootFile(path: string): boolean {
   return BOOT_FILE.test(path);
 }
 
+/**
+ * Whether the boot files of the client's host decide the response at this path. Most boots request a file that the host does
+ * not have, and that 404 can then be explained without the client's rules.
+ */
+export function isPathOfBootFiles(client: Client, path: string): boolean {
+  return isSourcePath(path) && client.hostGrant().boot !== undefined;
+}
+
 /** Returns the reason for a 404 to an address without a host, a mapping, rules or a range. */
 export function explainUnknownClient({ via }: Caller): string {
   return via === 'gateway'
@@ -50,7 +60,7 @@ export function explainUnknownClient({ via }: Caller): string {
  * the data.
  */
 export function explainMissing(entitlement: Entitlement, path: string): string {
-  if (bootAt(entitlement, path) !== null) return 'the boot files of the host have nothing at this path';
+  if (bootAt(entitlement, path) !== null) return NOT_IN_BOOT_FILES;
   return explainMissingBoot(entitlement, path) ?? explainMissingData(entitlement, path);
 }
 

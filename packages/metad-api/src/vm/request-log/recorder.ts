@@ -20,7 +20,14 @@ import {
   UNIDENTIFIED,
 } from './client-record.ts';
 import { type GuestStatusTracker, HELD } from './guest-status.ts';
-import { explainError, explainMissing, explainUnknownClient, HANDOVER } from './reasons.ts';
+import {
+  explainError,
+  explainMissing,
+  explainUnknownClient,
+  HANDOVER,
+  isPathOfBootFiles,
+  NOT_IN_BOOT_FILES,
+} from './reasons.ts';
 import type { RequestLog } from './request-log.ts';
 
 /** A longer path or reason is cut, and ends with `CUT`. */
@@ -243,6 +250,7 @@ export class Recorder implements RequestRecorder {
     if (path === null || (request.method !== 'GET' && request.method !== 'HEAD'))
       return 'this method or path is not available to this client';
     if (record?.category.type === 'nobody') return explainUnknownClient(caller);
+    if (isPathOfBootFiles(client, path)) return NOT_IN_BOOT_FILES;
     const entitlement = client.entitlement();
     const isUnknownClient = record === null && entitlement.access === null && entitlement.boot === undefined;
     return isUnknownClient ? explainUnknownClient(caller) : explainMissing(entitlement, path);

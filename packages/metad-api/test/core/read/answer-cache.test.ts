@@ -1,7 +1,7 @@
 import { type ContentCommand, version, writeOf } from '@metad/kv-store';
 import { MIN_FEATURE_LEVEL } from '@metad/kv-store/internal';
 import * as fc from 'fast-check';
-import { expect, test, vi } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
 import { isLong } from '../../../../../test/runner/effort.ts';
 import type { Form } from '../../../src/core/http/negotiate.ts';
 import { cachedAnswerKey, fragmentHash } from '../../../src/core/read/answer-cache.ts';
@@ -9,9 +9,10 @@ import { answerKey } from '../../../src/core/read/answer-keys.ts';
 import { renderProblem } from '../../../src/core/render/render.ts';
 import { DEFAULT_METAD_SETTINGS } from '../../../src/core/settings.ts';
 import { Client } from '../../../src/core/view/client.ts';
-import { bootAt } from '../../../src/core/view/cloud-init.ts';
+import { bootAt, isSourcePath } from '../../../src/core/view/cloud-init.ts';
 import { compileEntitlement, EntitlementReader } from '../../../src/core/view/entitlements.ts';
 import { createMetadApps } from '../../../src/metad-apps.ts';
+import { BootFileReader } from '../../../src/vm/boot-files/requests/boot-file-reader.ts';
 import { HOST_GRANTS } from '../../../src/vm/grants/host-grants.ts';
 import { InProcessReplica } from '../../support/in-process-replica.ts';
 import { naiveView } from '../../support/naive-view.ts';
@@ -79,13 +80,14 @@ function uncached(replica: InProcessReplica, host: string, path: string, form: F
 }
 
 test.for([...WORLDS, FIELDS])('$name: a cached response equals a new read of its version', async (world) => {
+  const bootPaths = world.queries.filter(isSourcePath);
   const step = fc.record({
     commands: fc.array(world.command, { minLength: 1, maxLength: 2 }),
     publication: fc.constantFrom('now', 'now', 'late', 'reset'),
     // Some clients miss several writes.
     clients: fc.shuffledSubarray([...world.clients], { minLength: 1 }),
-    // Any other path makes a node keep the client's entitlement.
-    isOnlySelf: fc.boolean(),
+    // Any other path than `/self` or a boot file makes a node keep the client's whole entitlement.
+    paths: fc.constantFrom(['/self'], world.queries, ...(bootPaths.length > 0 ? [bootPaths] : [])),
     sweeps: fc.constantFrom(0, 0, 1, 3),
   });
   const counts = { hit: 0, miss: 0 };
@@ -104,7 +106,7 @@ test.for([...WORLDS, FIELDS])('$name: a cached response equals a new read of its
       try {
         replica.applyAll([{ type: 'setFeatureLevel', level: MIN_FEATURE_LEVEL }]);
         replica.applyAll(start.map((command) => writeOf([command])));
-        for (const { commands, publication, clients, isOnlySelf, sweeps } of steps) {
+        for (const { commands, publication, clients, paths, sweeps } of steps) {
           if (publication === 'late') replica.holdBack();
           else replica.publishHeldBack();
           const batch = replica.applyAll(commands.map((command) => writeOf([command])));
@@ -113,7 +115,7 @@ test.for([...WORLDS, FIELDS])('$name: a cached response equals a new read of its
           for (let sweep = 0; sweep < sweeps; sweep += 1) apps.maintain();
           // The first client asks again, so that some answers come from the cache however much the writes change.
           for (const client of [...clients, ...clients.slice(0, 1)])
-            for (const path of isOnlySelf ? ['/self'] : world.queries)
+            for (const path of paths)
               for (const form of forms) {
                 const target = form.pretty ? `${path}?pretty=true` : path;
                 const response = await askMetadata(apps, target, {
@@ -290,6 +292,30 @@ test.for(['now', 'late'])('reads look for profiles only once a host has one, pub
   await node.write('PUT', '/v1/hosts/web-9', { addresses: ['10.1.0.9'], profiles: ['web'] });
   expect(await node.json('/self/profile', '10.1.0.9')).toEqual({ port: '80' });
   expect(lookUp).toHaveBeenCalledWith('10.1.0.9');
+});
+
+test('a boot compiles no rules, and the next boot comes from the cache', async () => {
+  const node = new TestNode();
+  node.replica.applyAll([{ type: 'setFeatureLevel', level: MIN_FEATURE_LEVEL }]);
+  const client = '10.1.0.9';
+  await node.write('PUT', '/v1/hosts/web-9', {
+    addresses: [client],
+    cloudInit: { 'user-data': '#!/bin/sh' },
+  });
+  const compile = vi.spyOn(EntitlementReader.prototype, 'read');
+  onTestFinished(() => compile.mockRestore());
+  const boot = async () => {
+    const statuses = [];
+    for (const file of ['meta_data.json', 'user_data', 'network_data.json'])
+      statuses.push((await node.metadata(`/openstack/2018-08-27/${file}`, { client })).status);
+    return statuses;
+  };
+  expect(await boot()).toEqual([200, 200, 404]);
+  expect(compile).not.toHaveBeenCalled();
+  const read = vi.spyOn(BootFileReader.prototype, 'read');
+  onTestFinished(() => read.mockRestore());
+  expect(await boot()).toEqual([200, 200, 404]);
+  expect(read).not.toHaveBeenCalled();
 });
 
 test('two clients whose cached answers have the same key get their own responses', async () => {
