@@ -318,6 +318,18 @@ test('a boot compiles no rules, and the next boot comes from the cache', async (
   expect(read).not.toHaveBeenCalled();
 });
 
+test('a guest that has read only boot files gets the new files of its profile', async () => {
+  const node = new TestNode();
+  node.replica.applyAll([{ type: 'setFeatureLevel', level: MIN_FEATURE_LEVEL }]);
+  const client = '10.1.0.9';
+  const userData = async () => (await node.metadata('/latest/user-data', { client })).text();
+  await node.write('PUT', '/v1/profiles/web', { cloudInit: { 'user-data': '#!/bin/sh' } });
+  await node.write('PUT', '/v1/hosts/web-9', { addresses: [client], profiles: ['web'] });
+  expect(await userData()).toBe('#!/bin/sh');
+  await node.write('PUT', '/v1/profiles/web', { cloudInit: { 'user-data': '#!/bin/bash' } });
+  expect(await userData()).toBe('#!/bin/bash');
+});
+
 test('two clients whose cached answers have the same key get their own responses', async () => {
   const asked = { path: '/self', form: { format: 'json', pretty: false } } as const;
   const byKey = new Map<number, string>();
