@@ -167,7 +167,8 @@ export class Client implements Cached {
     if (!this.#earlier.some(({ until }) => feed.covers(until))) this.#earlier = NO_PERIODS;
     if (!this.#holdsAt(feed.publishedVersion)) return feed.covers(this.#until);
     // The last request of a removed host leaves a record without access, and no later change invalidates it.
-    return (this.#standing ?? 'none') !== 'none' || this.#earlier.length > 0;
+    const hasAccess = (this.#standing ?? 'none') !== 'none' || this.#hostGrant?.boot !== undefined;
+    return hasAccess || this.#earlier.length > 0;
   }
 
   #load(view: StateView, mayBeDraft: boolean): Entitlement {

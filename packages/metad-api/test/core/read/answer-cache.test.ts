@@ -316,6 +316,14 @@ test('a boot compiles no rules, and the next boot comes from the cache', async (
   onTestFinished(() => read.mockRestore());
   expect(await boot()).toEqual([200, 200, 404]);
   expect(read).not.toHaveBeenCalled();
+
+  // The sweeps release the idle 404, but keep the client's record.
+  for (let sweep = 0; sweep < 3; sweep += 1) node.apps.maintain();
+  const load = vi.spyOn(HOST_GRANTS, 'ofHost');
+  onTestFinished(() => load.mockRestore());
+  expect(await boot()).toEqual([200, 200, 404]);
+  expect(read).toHaveBeenCalledOnce();
+  expect(load).not.toHaveBeenCalled();
 });
 
 test('a guest that has read only boot files gets the new files of its profile', async () => {
