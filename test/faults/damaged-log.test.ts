@@ -2,6 +2,7 @@ import { createHash } from 'node:crypto';
 import { cpSync, readdirSync, readFileSync, rmSync, statSync, truncateSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
+import { MIN_FEATURE_LEVEL } from '@metad/kv-store/internal';
 import { Random } from '@metad/raft-core/simulation';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { syncFile } from '../../packages/kv-store/src/files/durable-file.ts';
@@ -291,7 +292,8 @@ describe('a damaged log after a power cut', { ...skipFor(whyNoPowerLoss()), time
       await outage.add(1, 'ext4');
       for (const metad of [released, METAD, released, METAD]) {
         cluster.install(1, metad);
-        await cluster.start(1);
+        // A single node would otherwise raise the level at once, and the previous release could not return.
+        await cluster.start(1, '--max_feature_level', String(MIN_FEATURE_LEVEL));
         expect(await outage.lostWrites(1)).toEqual([]);
         await outage.write(1);
         await outage.power.cut([1], random);
