@@ -105,6 +105,11 @@ describe('the runbooks', () => {
   });
 
   test('Hosts, credentials and a full disk', async () => {
+    // The page's examples assume these hosts and tenants.
+    await operate(`
+      metadctl host add db-1 10.0.0.21 --tenant red
+      metadctl host add db-2 10.0.0.22 --tenant blue
+      metadctl host add monitor 10.0.0.90 --allow /nodes --no-expose`);
     await follow('hosts.md');
     await follow('access.md', '## Credentials');
     await follow('incidents.md', '## A full disk');
