@@ -71,7 +71,7 @@ test('an enrollment, and the later reads of its VM', async () => {
     const response = await node.metadata('/latest/user-data', { client: '52:54:00:00:00:01@red' });
     expect(await response.text()).toBe('base');
   };
-  await expectCosts(read, { barriers: 1, proposals: 1, reads: 50, applies: 32 });
+  await expectCosts(read, { barriers: 1, proposals: 1, reads: 49, applies: 32 });
   await expectCosts(read, { ...LOCAL, barriers: 1, reads: 0 });
 });
 
