@@ -327,8 +327,17 @@ describe(`a single node, seed ${SEED}`, () => {
   ] as const)('it survives the reads of a guest with a damaged row: %s', async ([row, change]) => {
     change(await reset());
     await cluster.start(1, ...FLAGS);
-    const ofData = row === 'boot file' ? [] : ['/self/node/key-0', '/self?wait=true&prev_version=1'];
-    for (const path of ['/latest/user-data', ...ofData]) {
+    const isOfGrant = row !== 'boot file';
+    // A boot file depends on neither the rules nor the mapping.
+    if (isOfGrant)
+      expect(await cluster.metadata(1, '/latest/user-data', GUEST)).toMatchObject({
+        status: 200,
+        text: Buffer.from(userData, 'base64').toString(),
+      });
+    const refused = isOfGrant
+      ? ['/self/node/key-0', '/self?wait=true&prev_version=1']
+      : ['/latest/user-data'];
+    for (const path of refused) {
       const { status, headers } = await cluster.metadata(1, path, GUEST);
       expect([status, headers['x-metad-error']], path).toEqual([503, 'damaged']);
     }
